@@ -160,7 +160,7 @@ const repeats: Projects = {
       'test/archive/{replay,snapshots}/*.slow.test.ts',
       'test/member/backup/scheduled-backups.test.ts',
       'test/member/decide/restore.slow.test.ts',
-      'test/cli/commands/archive/archive-commands.slow.test.ts',
+      'test/cli/commands/backup/archive-commands.slow.test.ts',
       'test/cluster/continuous-backup.slow.test.ts',
       'test/cluster/recover/{incidents,lost-quorum}.*.test.ts',
       'test/s3/{target,snapshots}.test.ts',

@@ -15,7 +15,7 @@ export interface Caller {
   readonly byCertificate?: boolean | undefined
   /** Bypasses authorization. Set for members and the embedding program. */
   readonly bypassesAuth?: boolean | undefined
-  /** Can also modify topic metadata; see `base/keys/reserved-keys.ts`. */
+  /** Can also modify topic metadata; see `domain/keys/reserved-keys.ts`. */
   readonly keepsTopics?: boolean | undefined
   /** Can write while the NOSPACE alarm is raised, once every member supports that. */
   readonly bypassesQuota?: boolean | undefined

@@ -10,11 +10,11 @@ type Handler<Name extends CommandName> = (
   process: CommandProcess,
 ) => Promise<number> | Promise<void>
 
-const keys = () => import('./commands/key-commands.js')
+const keys = () => import('./commands/keys/key-commands.js')
 const cert = () => import('./commands/setup/cert-command.js')
 const member = () => import('./commands/admin/member-command.js')
 const user = () => import('./commands/admin/user-command.js')
-const topic = async () => (await import('./commands/topic-command.js')).runTopic
+const topic = async () => (await import('./commands/topics/topic-command.js')).runTopic
 
 const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } = {
   get: async () => (await keys()).runGet,
@@ -37,9 +37,9 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   'cert renew': async () => (await import('./commands/setup/renew-command.js')).renewCertificates,
   'cert rotate': async () =>
     (await import('./commands/setup/rotate-command.js')).rotateCertificates,
-  status: async () => (await import('./commands/status-command.js')).runStatus,
-  top: async () => (await import('./commands/top-command.js')).runTop,
-  healthcheck: async () => (await import('./commands/health-check.js')).runHealthCheck,
+  status: async () => (await import('./commands/cluster/status-command.js')).runStatus,
+  top: async () => (await import('./commands/cluster/top-command.js')).runTop,
+  healthcheck: async () => (await import('./commands/cluster/health-check.js')).runHealthCheck,
   'member list': async () => (await member()).listMembers,
   'member add': async () => (await member()).addMember,
   'member promote': async () => (await member()).promoteMember,
@@ -50,12 +50,14 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   'user passwd': async () => (await user()).changePassword,
   'auth enable': async () => (await import('./commands/admin/auth-command.js')).enableAuth,
   compact: async () => (await import('./commands/admin/compact-command.js')).runCompact,
-  'snapshot save': async () => (await import('./commands/snapshot-save.js')).saveSnapshot,
-  'snapshot status': async () => (await import('./commands/snapshot-command.js')).printStatus,
-  'snapshot restore': async () => (await import('./commands/snapshot-restore.js')).restoreSnapshot,
-  'snapshot list': async () => (await import('./commands/archive/snapshot-list.js')).listArchive,
-  recover: async () => (await import('./commands/recover-command.js')).runRecover,
-  mirror: async () => (await import('./commands/mirror-command.js')).runMirror,
+  'snapshot save': async () => (await import('./commands/backup/snapshot-save.js')).saveSnapshot,
+  'snapshot status': async () =>
+    (await import('./commands/backup/snapshot-command.js')).printStatus,
+  'snapshot restore': async () =>
+    (await import('./commands/backup/snapshot-restore.js')).restoreSnapshot,
+  'snapshot list': async () => (await import('./commands/backup/snapshot-list.js')).listArchive,
+  recover: async () => (await import('./commands/backup/recover-command.js')).runRecover,
+  mirror: async () => (await import('./commands/backup/mirror-command.js')).runMirror,
   'topic create': topic,
   'topic list': topic,
   'topic describe': topic,

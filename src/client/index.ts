@@ -1,5 +1,5 @@
-export type { ArchiveSummary } from '../base/problems/archive-summary.js'
-export type { Problem } from '../base/problems/kinds.js'
+export type { ArchiveSummary } from '../domain/problems/archive-summary.js'
+export type { Problem } from '../domain/problems/kinds.js'
 export {
   type Change,
   type Client,

@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path'
 import { shellWord } from '../base/encoding/quoting.js'
-import { hintOf } from '../base/problems/kinds.js'
-import { anyRecoverCommand, recoverySteps, rejoinSteps } from '../base/problems/recovery-steps.js'
+import { hintOf } from '../domain/problems/kinds.js'
+import { anyRecoverCommand, recoverySteps, rejoinSteps } from '../domain/problems/recovery-steps.js'
 import type { MemberConfiguration, SettingName } from './configuration/index.js'
 import { advertisedPeerUrls } from './configuration/index.js'
 

@@ -1,7 +1,7 @@
 import type { AuditLog } from '../api/grpc/index.js'
 import type { WorkCounts } from '../api/http/index.js'
 import type { Target } from '../archive/target/index.js'
-import type { ProblemSources } from '../base/problems/problem-sources.js'
+import type { ProblemSources } from '../domain/problems/problem-sources.js'
 import type { ClientPorts } from './client-ports.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { DataDirectory } from './data-directory/data-directory.js'

@@ -1,7 +1,7 @@
 import type { CancelSignal } from '../base/async/cancel-signal.js'
 import type { Logger } from '../base/logging/logger.js'
-import { clockToleranceMs } from '../base/problems/clocks.js'
 import { type Clock, withDeadline } from '../base/time/clock.js'
+import { clockToleranceMs } from '../domain/problems/clocks.js'
 import type { TimeReading } from './clock-glitches.js'
 
 /** After this long, the next write refreshes the readings in the background. */

@@ -1,7 +1,7 @@
 import { program } from '../base/caller.js'
 import type { ByteString } from '../base/encoding/bytes.js'
-import { reservedSpan } from '../base/keys/reserved-keys.js'
 import { type LogPosition, type NodeStorage, readStoredLog } from '../consensus/driver/index.js'
+import { reservedSpan } from '../domain/keys/reserved-keys.js'
 import { Command, type KeyValue, RangeRequest } from '../wire/index.js'
 import type { EngineView, ReplaceableEngine } from './engine/index.js'
 import type { AppliedPosition } from './maintenance/applied-log.js'

@@ -2,7 +2,7 @@
 
 import { quote } from '../base/encoding/quoting.js'
 import { originalLineBreaks } from '../base/encoding/text-decoding.js'
-import { maskSecrets } from '../base/keys/secrets.js'
+import { maskSecrets } from '../domain/keys/secrets.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import { encodeText } from './tree.js'
 

@@ -1,4 +1,4 @@
-import { reservedPrefix } from '../base/keys/reserved-prefix.js'
+import { reservedPrefix } from '../domain/keys/reserved-prefix.js'
 import type { Dump } from './dump-entries.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { readDetected } from './format-detection.js'

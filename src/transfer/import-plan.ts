@@ -3,7 +3,7 @@ import {
   belongsToClient,
   type HasTopic,
   holdsOffsets,
-} from '../base/keys/client-keys.js'
+} from '../domain/keys/client-keys.js'
 import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
 import { neighborFolder } from './neighbors.js'

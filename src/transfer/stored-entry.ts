@@ -1,4 +1,4 @@
-import { reservedPrefix } from '../base/keys/reserved-prefix.js'
+import { reservedPrefix } from '../domain/keys/reserved-prefix.js'
 
 /** Bytes as code units 0 to 255, which is what `atob` returns. Sorts in key order. */
 export type ByteString = string

@@ -1,4 +1,4 @@
-import { type HasTopic, topicKeysOf } from '../base/keys/client-keys.js'
+import { type HasTopic, topicKeysOf } from '../domain/keys/client-keys.js'
 import type { StoredEntry } from './stored-entry.js'
 import type { TransferStore } from './transfer-store.js'
 

@@ -1,6 +1,6 @@
 // Plans the undo of one revision, as `git revert` does for a commit.
 
-import { areLostOffsets, belongsToClient, type HasTopic } from '../base/keys/client-keys.js'
+import { areLostOffsets, belongsToClient, type HasTopic } from '../domain/keys/client-keys.js'
 import { type Change, fitsOneRevision, type TransactionLimits } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { errorCodesPage, errorCodesPagePath } from '../../scripts/generate/error-codes-page.js'
-import { quorumProblems } from '../../src/base/problems/availability.js'
+import { quorumProblems } from '../../src/domain/problems/availability.js'
 
 const root = join(import.meta.dirname, '..', '..')
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')

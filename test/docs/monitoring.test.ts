@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { alertsFile, alertsPath } from '../../scripts/generate/monitoring/alerts.js'
 import { dashboardFile, dashboardPath } from '../../scripts/generate/monitoring/dashboard.js'
-import { problemKinds } from '../../src/base/problems/kinds.js'
+import { problemKinds } from '../../src/domain/problems/kinds.js'
 import { alertRules } from '../support/alert-rules.js'
 import { read } from './pages.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { TopicPreview } from '../../src/cli/commands/topic-preview.js'
+import { TopicPreview } from '../../src/cli/commands/topics/topic-preview.js'
 import { DescribeTopicRequest } from '../../src/wire/index.js'
 import { TopicSite } from '../sim/recovered/topic-site.js'
 import { put } from '../sim/scenarios/requests.js'

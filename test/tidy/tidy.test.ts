@@ -20,9 +20,10 @@ const archive = [
   'archive/format',
   'archive/target',
 ]
-/** What each module or submodule may import, from the lowest layer up. Everything may import `base`. */
+/** What each module or submodule may import, from the lowest layer up. Everything may import `base` and `domain`. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
+  domain: [],
   wire: [],
   'transfer/keys': [],
   transfer: ['transfer/keys'],
@@ -147,25 +148,25 @@ const memberLayers = [
 ]
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
-  'src/base/problems/archive-summary.ts',
-  'src/base/problems/backup-encryption.ts',
+  'src/domain/problems/archive-summary.ts',
+  'src/domain/problems/backup-encryption.ts',
   'src/base/encoding/byte-units.ts',
-  'src/base/problems/kinds.ts',
-  'src/base/problems/recovery-steps.ts',
-  ...listFiles('src/base/problems/kinds', () => true),
+  'src/domain/problems/kinds.ts',
+  'src/domain/problems/recovery-steps.ts',
+  ...listFiles('src/domain/problems/kinds', () => true),
   'src/base/time/durations.ts',
   'src/base/encoding/parse-json.ts',
   'src/base/formats.ts',
   'src/base/version.ts',
-  'src/base/keys/consumer-lag.ts',
-  'src/base/keys/search-ranges.ts',
-  'src/base/keys/paging.ts',
-  ...listFiles('src/base/instances', () => true),
-  'src/base/keys/secrets.ts',
-  'src/base/keys/consumer-offsets.ts',
-  'src/base/keys/client-keys.ts',
-  'src/base/keys/topic-names.ts',
-  'src/base/keys/reserved-prefix.ts',
+  'src/domain/keys/consumer-lag.ts',
+  'src/domain/keys/search-ranges.ts',
+  'src/domain/keys/paging.ts',
+  ...listFiles('src/domain/instances', () => true),
+  'src/domain/keys/secrets.ts',
+  'src/domain/keys/consumer-offsets.ts',
+  'src/domain/keys/client-keys.ts',
+  'src/domain/keys/topic-names.ts',
+  'src/domain/keys/reserved-prefix.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',
@@ -193,7 +194,7 @@ describe('the source tree', () => {
     const wrong = sources.flatMap((source) => {
       const module = moduleOf(source.path)
       if (module === undefined) return []
-      const allowed = [...(module === 'ui' ? [] : ['base']), ...(mayImport[module] ?? [])]
+      const allowed = [...(module === 'ui' ? [] : ['base', 'domain']), ...(mayImport[module] ?? [])]
       return source.imports
         .filter(({ from = '' }) => !portable.includes(from))
         .map(({ from }) => moduleOf(from ?? ''))
@@ -201,6 +202,13 @@ describe('the source tree', () => {
         .map((other) => `${source.path} imports ${other}`)
     })
     expect(wrong).toEqual([])
+  })
+
+  test('base imports no other module', () => {
+    const imports = sources.flatMap(({ path, imports }) =>
+      moduleOf(path) === 'base' ? imports : [],
+    )
+    expect(imports.filter(({ from }) => from && moduleOf(from) !== 'base')).toEqual([])
   })
 
   test('every module is listed, and src imports nothing outside src', () => {

@@ -2,8 +2,8 @@
 // Records a rollout record that has every field, and a cache file with a fallback.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { encodeRecord } from '../../src/base/instances/rollout-record.js'
 import { cacheFileAt, SnapshotCache } from '../../src/client/config/snapshot-cache.js'
+import { encodeRecord } from '../../src/domain/instances/rollout-record.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { packFixture } from './fixture.js'
 import { cached, record } from './rollout-contents.js'

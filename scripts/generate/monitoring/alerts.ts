@@ -1,5 +1,9 @@
 import { stringify } from 'yaml'
-import { type ProblemId, type ProblemKind, problemKinds } from '../../../src/base/problems/kinds.js'
+import {
+  type ProblemId,
+  type ProblemKind,
+  problemKinds,
+} from '../../../src/domain/problems/kinds.js'
 
 export const alertsPath = 'deploy/alerts.yml'
 

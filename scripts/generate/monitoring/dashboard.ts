@@ -1,4 +1,4 @@
-import { type ProblemKind, problemKinds } from '../../../src/base/problems/kinds.js'
+import { type ProblemKind, problemKinds } from '../../../src/domain/problems/kinds.js'
 import { cluster, type Graph, rows } from './dashboard-rows.js'
 
 export const dashboardPath = 'deploy/grafana-dashboard.json'

@@ -2,9 +2,9 @@
 
 import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Problem } from '../../base/problems/kinds.js'
 import type { Clock } from '../../base/time/clock.js'
 import { metastoreVersion } from '../../base/version.js'
+import type { Problem } from '../../domain/problems/kinds.js'
 import type { CallContext } from '../../net/rpc/call-context.js'
 import type { HeldCalls } from '../../net/rpc/held-calls.js'
 import { type MethodDescriptor, type Route, stream, unary } from '../../net/rpc/method.js'

@@ -1,6 +1,6 @@
 import { fromByteString } from '../../base/encoding/bytes.js'
 import { escapeControls, quote } from '../../base/encoding/quoting.js'
-import { isNamedLikeOffsets } from '../../base/keys/client-keys.js'
+import { isNamedLikeOffsets } from '../../domain/keys/client-keys.js'
 import { type ByteString, type Change, toText } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { dataField, keyField } from './key-output.js'

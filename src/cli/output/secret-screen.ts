@@ -1,6 +1,6 @@
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { configurationError } from '../../base/errors/errors.js'
-import { maskDiff } from '../../base/keys/secrets.js'
+import { maskDiff } from '../../domain/keys/secrets.js'
 import type { Change } from '../../transfer/index.js'
 import { KeyValue } from '../../wire/index.js'
 import type { CommandProcess } from '../serve/serve.js'

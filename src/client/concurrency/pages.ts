@@ -1,6 +1,11 @@
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode } from '../../base/errors/errors.js'
-import { type Page, type PageSource, type PagingOptions, pagesOf } from '../../base/keys/paging.js'
+import {
+  type Page,
+  type PageSource,
+  type PagingOptions,
+  pagesOf,
+} from '../../domain/keys/paging.js'
 import type { KeyValue, RangeRequest, RangeResponse } from '../../wire/index.js'
 
 /** {@link pagesOf} for etcd's Range method. */

@@ -14,20 +14,20 @@ import { parseJson } from '../../base/encoding/parse-json.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
-import { parseReport, type SettingsState, stateOf } from '../../base/instances/instance-report.js'
-import { recordName, rolloutFolder } from '../../base/instances/rollout-keys.js'
+import { parseReport, type SettingsState, stateOf } from '../../domain/instances/instance-report.js'
+import { recordName, rolloutFolder } from '../../domain/instances/rollout-keys.js'
 import {
   advance,
   isSameState,
   swept,
   type Traffic,
   verdictOn,
-} from '../../base/instances/rollout-machine.js'
+} from '../../domain/instances/rollout-machine.js'
 import {
   encodeRecord,
   parseRecord,
   type RolloutRecord,
-} from '../../base/instances/rollout-record.js'
+} from '../../domain/instances/rollout-record.js'
 import {
   FilterType,
   isAtRevision,

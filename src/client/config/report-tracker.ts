@@ -2,8 +2,8 @@
 
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
-import { type InstanceReport, stateOf } from '../../base/instances/instance-report.js'
-import { isSameMark } from '../../base/instances/instance-state.js'
+import { type InstanceReport, stateOf } from '../../domain/instances/instance-report.js'
+import { isSameMark } from '../../domain/instances/instance-state.js'
 import { hasSameContents, type PrefixEntry, type PrefixSnapshot } from './prefix-snapshot.js'
 
 /** Why a snapshot is not used. */

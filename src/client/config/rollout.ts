@@ -5,7 +5,8 @@
 import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { type SettingsState, stateOf } from '../../base/instances/instance-report.js'
+import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
+import { type SettingsState, stateOf } from '../../domain/instances/instance-report.js'
 import {
   advance,
   decideStart,
@@ -17,14 +18,13 @@ import {
   recordedState,
   verdictOn,
   widthFor,
-} from '../../base/instances/rollout-machine.js'
+} from '../../domain/instances/rollout-machine.js'
 import {
   type Attempt,
   firstFailureOf,
   type RolloutRecord,
   type Verdict,
-} from '../../base/instances/rollout-record.js'
-import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
+} from '../../domain/instances/rollout-record.js'
 import {
   awaitCleanup,
   defaultTtlSeconds,

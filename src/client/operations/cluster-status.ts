@@ -1,11 +1,11 @@
 import { toHexId } from '../../base/ids.js'
-import type { ArchiveSummary } from '../../base/problems/archive-summary.js'
-import { alarmsOf, availabilityProblems } from '../../base/problems/availability.js'
-import { isBackupEncrypted } from '../../base/problems/backup-encryption.js'
-import { archiveOf } from '../../base/problems/backups.js'
-import { findProblems } from '../../base/problems/find-problems.js'
-import type { Problem } from '../../base/problems/kinds.js'
-import { sortedByName } from '../../base/problems/observation.js'
+import type { ArchiveSummary } from '../../domain/problems/archive-summary.js'
+import { alarmsOf, availabilityProblems } from '../../domain/problems/availability.js'
+import { isBackupEncrypted } from '../../domain/problems/backup-encryption.js'
+import { archiveOf } from '../../domain/problems/backups.js'
+import { findProblems } from '../../domain/problems/find-problems.js'
+import type { Problem } from '../../domain/problems/kinds.js'
+import { sortedByName } from '../../domain/problems/observation.js'
 import type { MemberStatus as Details, Member, StatusResponse } from '../../wire/index.js'
 
 export interface ClusterStatus {

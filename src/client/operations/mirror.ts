@@ -7,8 +7,8 @@ import { keyAfter } from '../../base/encoding/bytes.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { isTemporary } from '../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { isReservedKey } from '../../base/keys/reserved-keys.js'
 import type { Clock } from '../../base/time/clock.js'
+import { isReservedKey } from '../../domain/keys/reserved-keys.js'
 import { TopicsService } from '../../wire/generated/services.js'
 import {
   deleteOp,

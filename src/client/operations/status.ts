@@ -4,9 +4,9 @@ import {
   readCanceledError,
 } from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import { waitsOf } from '../../base/problems/availability.js'
-import { toProblem } from '../../base/problems/kinds.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
+import { waitsOf } from '../../domain/problems/availability.js'
+import { toProblem } from '../../domain/problems/kinds.js'
 import { getClusterStatusMethod } from '../../wire/generated/admin-service.js'
 import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import { statusMethod } from '../../wire/generated/maintenance-service.js'

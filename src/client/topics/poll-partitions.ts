@@ -1,6 +1,6 @@
 import { type CancelSignal, withLinkedSource } from '../../base/async/cancel-signal.js'
-import { topicsFolder } from '../../base/keys/topic-names.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import { topicsFolder } from '../../domain/keys/topic-names.js'
 import { type StoreCalls, Watch } from '../concurrency/index.js'
 
 /** A watch can miss a change, for example across a restore. */

@@ -7,7 +7,7 @@ import {
   parseOffsets,
   type StoredTopic,
   type StoredValue,
-} from '../../base/keys/consumer-offsets.js'
+} from '../../domain/keys/consumer-offsets.js'
 import { isAtRevision, type KeyValue, putOp, rangeOp } from '../../wire/index.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'

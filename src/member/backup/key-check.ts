@@ -2,7 +2,7 @@ import { checkKeys } from '../../archive/snapshots/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { startJob } from '../../base/async/jobs.js'
 import { hasCode } from '../../base/errors/errors.js'
-import { hintFor, type Problem, problem } from '../../base/problems/kinds.js'
+import { hintFor, type Problem, problem } from '../../domain/problems/kinds.js'
 import type { OpenedData } from '../open/open-data.js'
 
 /** A check usually costs one listing. */

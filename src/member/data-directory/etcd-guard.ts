@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { replaceFile } from '../../base/disk/file-system.js'
-import { type Problem, problem } from '../../base/problems/kinds.js'
+import { type Problem, problem } from '../../domain/problems/kinds.js'
 import { etcdGuardName, importRecordName } from './entries.js'
 import type { DirectoryLocation } from './location.js'
 

@@ -1,5 +1,5 @@
 import { type ArchivedMember, isAt } from '../../archive/format/index.js'
-import { type Problem, problem } from '../../base/problems/kinds.js'
+import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ArchiveFacts, PeerFacts, StartFacts } from './facts.js'
 import { peersToAsk, quorumOf, votersOf } from './find-members.js'

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import type { MetastoreError } from '../../base/errors/errors.js'
-import { problem } from '../../base/problems/kinds.js'
+import { problem } from '../../domain/problems/kinds.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { importRecordName } from '../data-directory/entries.js'
 import { removedError, startError } from '../errors.js'

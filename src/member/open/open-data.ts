@@ -1,6 +1,6 @@
 import { ActivityLog } from '../../api/grpc/index.js'
-import type { Problem } from '../../base/problems/kinds.js'
-import type { ProblemSource } from '../../base/problems/problem-sources.js'
+import type { Problem } from '../../domain/problems/kinds.js'
+import type { ProblemSource } from '../../domain/problems/problem-sources.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { readIdentities } from '../admission/identities-file.js'
 import { DataCopies } from '../data-directory/data-copies.js'

@@ -1,6 +1,6 @@
 import { toHexId } from '../../base/ids.js'
-import { hintFor, type Problem, problem, problemKinds } from '../../base/problems/kinds.js'
 import { followerAhead, leaderLacksCommitted } from '../../consensus/driver/index.js'
+import { hintFor, type Problem, problem, problemKinds } from '../../domain/problems/kinds.js'
 import { withOwnCommand } from '../recover-command.js'
 import type { IdentifiedStartup } from '../startup.js'
 import type { PeerHost } from './peer-host.js'

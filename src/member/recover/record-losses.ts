@@ -1,7 +1,7 @@
 // Which partitions a plan takes records from. It is pure.
 
 import type { History } from '../../archive/format/index.js'
-import { namePartitions } from '../../base/keys/topic-names.js'
+import { namePartitions } from '../../domain/keys/topic-names.js'
 import { epochsOf, partitionOf, sharedOffset, topicIdOf } from '../../topics/controller/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
 import { copiesOf } from './copies.js'

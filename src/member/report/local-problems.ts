@@ -1,10 +1,10 @@
-// The problems that only a member itself can notice. `base/problems/` judges the rest.
+// The problems that only a member itself can notice. `domain/problems/` judges the rest.
 
 import { asProgram } from '../../base/caller.js'
 import type { DiskGuard } from '../../base/disk/disk-guard.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
-import { namePartitions } from '../../base/keys/topic-names.js'
-import { type Problem, problem } from '../../base/problems/kinds.js'
+import { namePartitions } from '../../domain/keys/topic-names.js'
+import { type Problem, problem } from '../../domain/problems/kinds.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'

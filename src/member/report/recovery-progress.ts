@@ -11,8 +11,8 @@ import { abortable, type CancelSignal, toAbortSignal } from '../../base/async/ca
 import { Job } from '../../base/async/jobs.js'
 import { asProgram } from '../../base/caller.js'
 import { toHexId } from '../../base/ids.js'
-import { type Problem, problem } from '../../base/problems/kinds.js'
 import { withDeadline } from '../../base/time/clock.js'
+import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { MemberInfo, ReplicatedStore } from '../../store/index.js'
 import { hasTurnedAuthOff, withAuthDecided } from '../ancestry/auth-off.js'
 import {

@@ -1,6 +1,6 @@
 // What a member reports about its TLS files.
 
-import { type Problem, problem } from '../../base/problems/kinds.js'
+import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { LoadedCredentials } from '../../net/tls/index.js'
 import { CertificateStatus } from '../../wire/index.js'
 import type { MemberTls } from '../environment.js'

@@ -1,7 +1,7 @@
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
-import { ExpiringClients } from '../../base/problems/client-certificates.js'
 import { systemClock } from '../../base/time/clock.js'
+import { ExpiringClients } from '../../domain/problems/client-certificates.js'
 import { type CredentialFiles, Credentials } from '../../net/tls/index.js'
 import type {
   MemberConfiguration,

@@ -1,7 +1,7 @@
 import type { ClientId } from '../../base/budgets/fair-queue.js'
 import type { ErrorCode } from '../../base/errors/error-catalogue.js'
 import type { LogFields } from '../../base/logging/logger.js'
-import type { ClientCertificate } from '../../base/problems/client-certificates.js'
+import type { ClientCertificate } from '../../domain/problems/client-certificates.js'
 import type { CallStatus, Peer } from '../rpc/call-context.js'
 import type { ListenerTls } from '../rpc/connections.js'
 import type { Http2Settings } from '../rpc/http2-server.js'

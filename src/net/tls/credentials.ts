@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
-import type { ObservedCa } from '../../base/problems/observation.js'
+import type { ObservedCa } from '../../domain/problems/observation.js'
 import { subjectText } from './certificate-fields.js'
 import { isTrusted } from './lost-trust.js'
 import {

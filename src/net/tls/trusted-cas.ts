@@ -1,6 +1,6 @@
 import { createHash, type X509Certificate } from 'node:crypto'
-import type { ObservedCa } from '../../base/problems/observation.js'
-import { parseCaName } from '../../base/problems/rotation.js'
+import type { ObservedCa } from '../../domain/problems/observation.js'
+import { parseCaName } from '../../domain/problems/rotation.js'
 import { commonNameOf } from './certificate-fields.js'
 import { vouchesFor } from './issuer-search.js'
 import { parsable } from './validity.js'

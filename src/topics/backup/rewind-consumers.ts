@@ -1,4 +1,4 @@
-import { offsetsFolder, parseOffsets, withOffsetsUpTo } from '../../base/keys/consumer-offsets.js'
+import { offsetsFolder, parseOffsets, withOffsetsUpTo } from '../../domain/keys/consumer-offsets.js'
 import { KeyValue } from '../../wire/index.js'
 import { groupIdOf } from '../controller/index.js'
 import type { SavedTopics } from './saved-topics.js'

@@ -1,5 +1,5 @@
-import { offsetsFolder } from '../../base/keys/consumer-offsets.js'
-import { isReservedKey, reservedSpan } from '../../base/keys/reserved-keys.js'
+import { offsetsFolder } from '../../domain/keys/consumer-offsets.js'
+import { isReservedKey, reservedSpan } from '../../domain/keys/reserved-keys.js'
 import type { KeyValueState, StateContents } from '../../store/mvcc/index.js'
 import { KeyValue, RangeRequest } from '../../wire/index.js'
 import {

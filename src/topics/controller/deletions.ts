@@ -1,7 +1,7 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Job } from '../../base/async/jobs.js'
 import { essentialTopicController } from '../../base/caller.js'
-import { offsetsFolder, withoutOffsets } from '../../base/keys/consumer-offsets.js'
+import { offsetsFolder, withoutOffsets } from '../../domain/keys/consumer-offsets.js'
 import { isAtRevision, type RequestOp } from '../../wire/index.js'
 import { startBrokerJob } from './broker-jobs.js'
 import type { BrokerContext } from './context.js'

@@ -1,4 +1,4 @@
-import type { Problem } from '../../base/problems/kinds.js'
+import type { Problem } from '../../domain/problems/kinds.js'
 
 /**
  * Protobuf JSON responses: 64-bit integers are strings, bytes are base64, and defaults are omitted.

@@ -1,4 +1,4 @@
-import { maskDiff, type ValuePair } from '../../base/keys/secrets.js'
+import { maskDiff, type ValuePair } from '../../domain/keys/secrets.js'
 import { type Bytes, excerpt, shownValue } from '../base/bytes.js'
 
 const rowBytes = 200

@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks'
-import { maskDiff, type ValuePair } from '../../base/keys/secrets.js'
+import { maskDiff, type ValuePair } from '../../domain/keys/secrets.js'
 import type { Bytes } from '../base/bytes.js'
 
 export interface Secrets extends ValuePair {

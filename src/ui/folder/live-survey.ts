@@ -1,7 +1,7 @@
-import { markOf, parseReport } from '../../base/instances/instance-report.js'
-import { withRewritesChecked } from '../../base/instances/rejections.js'
-import { isRecordKey } from '../../base/instances/rollout-keys.js'
-import type { ReadPast } from '../../base/instances/settings-changes.js'
+import { markOf, parseReport } from '../../domain/instances/instance-report.js'
+import { withRewritesChecked } from '../../domain/instances/rejections.js'
+import { isRecordKey } from '../../domain/instances/rollout-keys.js'
+import type { ReadPast } from '../../domain/instances/settings-changes.js'
 import {
   checkScopeCount,
   type Followed,
@@ -11,7 +11,7 @@ import {
   type Scope,
   type SettingEntry,
   Surveyor,
-} from '../../base/instances/survey.js'
+} from '../../domain/instances/survey.js'
 import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import type { RangeResponse } from '../base/messages.js'

@@ -1,4 +1,4 @@
-import { maskSecrets } from '../../base/keys/secrets.js'
+import { maskSecrets } from '../../domain/keys/secrets.js'
 import { type Bytes, excerpt, shown } from '../base/bytes.js'
 
 const maxShownBytes = 200

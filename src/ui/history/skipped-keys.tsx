@@ -1,4 +1,4 @@
-import { countClientKeys } from '../../base/keys/client-keys.js'
+import { countClientKeys } from '../../domain/keys/client-keys.js'
 import { type Bytes, excerpt } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 

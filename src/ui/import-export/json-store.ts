@@ -1,4 +1,4 @@
-import { type PageSource, pagesOf } from '../../base/keys/paging.js'
+import { type PageSource, pagesOf } from '../../domain/keys/paging.js'
 import {
   type Change,
   type FailureKind,

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { maskSecrets } from '../../base/keys/secrets.js'
+import { maskSecrets } from '../../domain/keys/secrets.js'
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'

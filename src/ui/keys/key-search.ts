@@ -1,4 +1,4 @@
-import { type SearchRange, searchRangesOf } from '../../base/keys/search-ranges.js'
+import { type SearchRange, searchRangesOf } from '../../domain/keys/search-ranges.js'
 import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
 import type { KeyValue } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
-import { maskSecrets } from '../../base/keys/secrets.js'
 import { formatSeconds } from '../../base/time/durations.js'
+import { maskSecrets } from '../../domain/keys/secrets.js'
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useRepeated, useSurroundings } from '../base/hooks.js'

@@ -1,4 +1,4 @@
-import { type ArchiveSummary, summarizeArchive } from '../../base/problems/archive-summary.js'
+import { type ArchiveSummary, summarizeArchive } from '../../domain/problems/archive-summary.js'
 import { type KnownMember, nameOf } from './members.js'
 
 /** Returns undefined if continuous backup is off. */

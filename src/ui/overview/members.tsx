@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { Problem } from '../../base/problems/kinds.js'
 import { formatSeconds } from '../../base/time/durations.js'
+import type { Problem } from '../../domain/problems/kinds.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
 import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
 import type {

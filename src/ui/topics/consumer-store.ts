@@ -1,5 +1,5 @@
-import type { LagSource } from '../../base/keys/consumer-lag.js'
-import { searchRangesOf } from '../../base/keys/search-ranges.js'
+import type { LagSource } from '../../domain/keys/consumer-lag.js'
+import { searchRangesOf } from '../../domain/keys/search-ranges.js'
 import { fromBase64, toBase64 } from '../base/bytes.js'
 import type { KeyValue } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { type ConsumerLag, lagNote, readConsumerLags } from '../../base/keys/consumer-lag.js'
+import { type ConsumerLag, lagNote, readConsumerLags } from '../../domain/keys/consumer-lag.js'
 import { excerpt } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'

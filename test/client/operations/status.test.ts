@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { describeArchive, summarizeArchive } from '../../../src/base/problems/archive-summary.js'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { clusterStatusOf } from '../../../src/client/operations/cluster-status.js'
 import { readStatus } from '../../../src/client/operations/status.js'
+import { describeArchive, summarizeArchive } from '../../../src/domain/problems/archive-summary.js'
 import { ArchiveStatus, Member, StatusResponse } from '../../../src/wire/index.js'
 import { ServedClient, ways } from '../client-fixture.js'
 

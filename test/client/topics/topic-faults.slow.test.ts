@@ -1,11 +1,11 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { withOffsetsUpTo } from '../../../src/base/keys/consumer-offsets.js'
 import { pause } from '../../../src/base/time/clock.js'
 import { ProcessRef } from '../../../src/base/time/process-ref.js'
 import { nextTurn } from '../../../src/base/time/timers.js'
 import { textClient } from '../../../src/client/index.js'
 import { errorOf } from '../../../src/client/transport/open-call.js'
+import { withOffsetsUpTo } from '../../../src/domain/keys/consumer-offsets.js'
 import { Producers } from '../../../src/topics/partitions/records/producers.js'
 import {
   type AppendRequest,

@@ -1,7 +1,11 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { type ProblemId, type ProblemKind, problemKinds } from '../../../src/base/problems/kinds.js'
+import {
+  type ProblemId,
+  type ProblemKind,
+  problemKinds,
+} from '../../../src/domain/problems/kinds.js'
 import { alertRules, alertsFilePath } from '../../support/alert-rules.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'

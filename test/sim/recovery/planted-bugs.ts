@@ -1,7 +1,7 @@
 import { vi } from 'vitest'
 import * as succession from '../../../src/archive/format/catalogue/succession.js'
 import * as moment from '../../../src/archive/replay/moment.js'
-import * as offsets from '../../../src/base/keys/consumer-offsets.js'
+import * as offsets from '../../../src/domain/keys/consumer-offsets.js'
 import * as compare from '../../../src/member/ancestry/compare.js'
 import * as backupUrls from '../../../src/member/backup/backup-urls.js'
 import { DataCopies } from '../../../src/member/data-directory/data-copies.js'

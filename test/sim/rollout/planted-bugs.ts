@@ -1,7 +1,7 @@
 import { vi } from 'vitest'
-import * as blaming from '../../../src/base/instances/blame.js'
-import * as states from '../../../src/base/instances/instance-state.js'
-import * as machine from '../../../src/base/instances/rollout-machine.js'
+import * as blaming from '../../../src/domain/instances/blame.js'
+import * as states from '../../../src/domain/instances/instance-state.js'
+import * as machine from '../../../src/domain/instances/rollout-machine.js'
 import type { ExplorerBug } from '../run/exploration.js'
 
 /** At least one for each rule. They replace a module's function, which only Vitest can do. */

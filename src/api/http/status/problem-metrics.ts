@@ -1,6 +1,6 @@
-import { memberProblems } from '../../../base/problems/find-problems.js'
-import { problemKinds } from '../../../base/problems/kinds.js'
 import type { Clock } from '../../../base/time/clock.js'
+import { memberProblems } from '../../../domain/problems/find-problems.js'
+import { problemKinds } from '../../../domain/problems/kinds.js'
 import type { GetClusterStatusResponse, MemberStatus } from '../../../wire/index.js'
 import type { MemberStatuses } from '../../grpc/index.js'
 

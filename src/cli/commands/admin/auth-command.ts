@@ -6,7 +6,7 @@ import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
+import { withStore } from '../shared/client-flags.js'
 import { ignoring } from './ignoring.js'
 import { readNewPassword } from './new-password.js'
 

@@ -14,8 +14,8 @@ import { printResult } from '../../output/result.js'
 import { revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
-import { confirm } from '../prompts.js'
+import { withStore } from '../shared/client-flags.js'
+import { confirm } from '../shared/prompts.js'
 import { ignoring } from './ignoring.js'
 
 /** Runs `metastore compact`. */

@@ -13,7 +13,7 @@ import { formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
+import { withStore } from '../shared/client-flags.js'
 
 const promoteTimeoutMs = 60_000
 /** etcd rejects changes until all members have been connected for 5 s. */

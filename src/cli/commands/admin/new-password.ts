@@ -3,7 +3,7 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { ParsedCommand } from '../../parsing/command-definition.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { askPasswords } from '../prompts.js'
+import { askPasswords } from '../shared/prompts.js'
 
 /** bcrypt's limit. etcd 3.4 would silently ignore the rest. */
 const maxPasswordBytes = 72

@@ -1,8 +1,8 @@
 // A topic has the permissions of one key. As a prefix, that key would also cover other topics.
 
 import { quote } from '../../../base/encoding/quoting.js'
-import { offsetsFolder } from '../../../base/keys/consumer-offsets.js'
-import { topicNameProblem, topicsFolder } from '../../../base/keys/topic-names.js'
+import { offsetsFolder } from '../../../domain/keys/consumer-offsets.js'
+import { topicNameProblem, topicsFolder } from '../../../domain/keys/topic-names.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { printedCommand } from '../../output/printed-command.js'
 

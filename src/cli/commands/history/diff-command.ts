@@ -11,8 +11,8 @@ import { SecretScreen } from '../../output/secret-screen.js'
 import { pointOf, requiredPointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
-import { entryOf } from '../stored-entries.js'
+import { withStore } from '../shared/client-flags.js'
+import { entryOf } from '../shared/stored-entries.js'
 import { PrefixCheck, scopeOf } from './diff-scope.js'
 
 const pageSize = 1000

@@ -19,7 +19,7 @@ import { SecretScreen } from '../../output/secret-screen.js'
 import { countOf, pointOf, selectionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
+import { withStore } from '../shared/client-flags.js'
 import { changeOf } from './diff-command.js'
 import { findGaps } from './history-gaps.js'
 

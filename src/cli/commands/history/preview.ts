@@ -1,7 +1,7 @@
 // The output that `rollback` and `undo` share.
 
 import { configurationError } from '../../../base/errors/errors.js'
-import { countClientKeys } from '../../../base/keys/client-keys.js'
+import { countClientKeys } from '../../../domain/keys/client-keys.js'
 import type { ByteString, Change } from '../../../transfer/index.js'
 import {
   ChangeCount,

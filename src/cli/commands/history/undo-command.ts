@@ -1,7 +1,7 @@
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
-import { isNamedLikeOffsets } from '../../../base/keys/client-keys.js'
 import type { RemoteStore } from '../../../client/index.js'
+import { isNamedLikeOffsets } from '../../../domain/keys/client-keys.js'
 import {
   defaultUndoReason,
   prepareAtomicWrite,
@@ -15,9 +15,9 @@ import { counted } from '../../output/printing.js'
 import { reasonOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
-import { confirm } from '../prompts.js'
-import { transferStoreOf } from '../stored-entries.js'
+import { withStore } from '../shared/client-flags.js'
+import { confirm } from '../shared/prompts.js'
+import { transferStoreOf } from '../shared/stored-entries.js'
 import { suggestBackup } from './backup-advice.js'
 import { Preview } from './preview.js'
 import { readUndoPlan } from './undo-reading.js'

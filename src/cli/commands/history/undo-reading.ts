@@ -12,7 +12,7 @@ import {
 } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { RevisedKey as RevisedKeyMessage } from '../../../wire/index.js'
-import { entryOf, type ImportStore, transferStoreOf } from '../stored-entries.js'
+import { entryOf, type ImportStore, transferStoreOf } from '../shared/stored-entries.js'
 
 /** @throws UndoError; MetastoreError `unimplemented`, and the errors of `History.Revision` */
 export async function readUndoPlan(store: ImportStore, revision: number): Promise<UndoPlan> {

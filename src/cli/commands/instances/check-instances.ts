@@ -2,10 +2,10 @@
 
 import { CancelSource } from '../../../base/async/cancel-signal.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import type { Fleet } from '../../../base/instances/fleets.js'
-import { rejectionsOf, withRewritesChecked } from '../../../base/instances/rejections.js'
-import type { Instance, InstanceSurvey } from '../../../base/instances/survey.js'
 import type { Clock } from '../../../base/time/clock.js'
+import type { Fleet } from '../../../domain/instances/fleets.js'
+import { rejectionsOf, withRewritesChecked } from '../../../domain/instances/rejections.js'
+import type { Instance, InstanceSurvey } from '../../../domain/instances/survey.js'
 import { counted } from '../../output/printing.js'
 import { type Finding, findUndo, pastOf } from './find-undo.js'
 import { followInstances, type InstancesStore } from './follow-instances.js'

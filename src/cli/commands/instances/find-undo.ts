@@ -2,14 +2,14 @@
 // It only reads.
 
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
-import { type Diagnosis, diagnose } from '../../../base/instances/diagnosis.js'
-import type { Rejected } from '../../../base/instances/rejections.js'
-import type { PastEntry, ReadPast } from '../../../base/instances/settings-changes.js'
 import { readPages } from '../../../client/index.js'
+import { type Diagnosis, diagnose } from '../../../domain/instances/diagnosis.js'
+import type { Rejected } from '../../../domain/instances/rejections.js'
+import type { PastEntry, ReadPast } from '../../../domain/instances/settings-changes.js'
 import { UndoError, type UndoPlan } from '../../../transfer/index.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
-import { entryOf } from '../stored-entries.js'
+import { entryOf } from '../shared/stored-entries.js'
 import { type InstancesStore, rangeOfScope } from './follow-instances.js'
 
 export interface UndoCommand {

@@ -5,17 +5,17 @@ import {
 } from '../../../base/async/cancel-signal.js'
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import { PrefixesSession } from '../../../client/config/prefixes-session.js'
+import type { RemoteStore, StoreCalls } from '../../../client/index.js'
+import { isOutage, keepReloading } from '../../../client/live/reloads.js'
 import {
   checkScopeCount,
   type InstanceSurvey,
   readReports,
   type Scope,
   Surveyor,
-} from '../../../base/instances/survey.js'
-import type { Clock } from '../../../base/time/clock.js'
-import { PrefixesSession } from '../../../client/config/prefixes-session.js'
-import type { RemoteStore, StoreCalls } from '../../../client/index.js'
-import { isOutage, keepReloading } from '../../../client/live/reloads.js'
+} from '../../../domain/instances/survey.js'
 import { rangeOf } from '../../parsing/request-flags.js'
 
 /** `call` serves only undos. It may fail with `unimplemented`, as it does on etcd. */

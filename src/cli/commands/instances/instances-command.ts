@@ -6,7 +6,7 @@ import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { ClientFlags, withStore } from '../client-flags.js'
+import { ClientFlags, withStore } from '../shared/client-flags.js'
 import { checkInstances, type Wait } from './check-instances.js'
 
 const defaultTimeoutMs = 60_000

@@ -1,10 +1,10 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { reportFolderOf } from '../../../base/instances/fleets.js'
-import { isRecordKey, rolloutsFolder } from '../../../base/instances/rollout-keys.js'
-import { retried } from '../../../base/instances/rollout-machine.js'
-import { encodeRecord, parseRecord } from '../../../base/instances/rollout-record.js'
 import { readPages } from '../../../client/index.js'
+import { reportFolderOf } from '../../../domain/instances/fleets.js'
+import { isRecordKey, rolloutsFolder } from '../../../domain/instances/rollout-keys.js'
+import { retried } from '../../../domain/instances/rollout-machine.js'
+import { encodeRecord, parseRecord } from '../../../domain/instances/rollout-record.js'
 import {
   isAtRevision,
   type KeyValue,

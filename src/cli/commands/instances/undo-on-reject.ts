@@ -1,6 +1,6 @@
 import { messageOf } from '../../../base/errors/errors.js'
 import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
-import { transferStoreOf } from '../stored-entries.js'
+import { transferStoreOf } from '../shared/stored-entries.js'
 import type { Finding, UndoCommand } from './find-undo.js'
 import type { InstancesStore } from './follow-instances.js'
 

@@ -12,7 +12,7 @@ import {
   type Variable,
   variablesOf,
 } from '../../../transfer/keys/index.js'
-import { withoutCredentials } from '../client-flags.js'
+import { withoutCredentials } from '../shared/client-flags.js'
 import type { Environment } from './supervisor.js'
 import { loadsCode } from './unsafe-variables.js'
 

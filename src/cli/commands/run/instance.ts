@@ -19,7 +19,7 @@ import {
 } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { reporterOf } from '../report-flag.js'
+import { reporterOf } from '../shared/report-flag.js'
 import { exitCodeOf } from './child-program.js'
 import {
   buildEnvironment,

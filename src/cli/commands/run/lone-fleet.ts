@@ -1,7 +1,7 @@
-import { hasSamePrefixes, loneInstances, loneWarning } from '../../../base/instances/fleets.js'
-import { type ReportEntry, readReports } from '../../../base/instances/survey.js'
 import { folderOf } from '../../../client/config/prefix-snapshot.js'
 import { readPages, type StoreCalls } from '../../../client/index.js'
+import { hasSamePrefixes, loneInstances, loneWarning } from '../../../domain/instances/fleets.js'
+import { type ReportEntry, readReports } from '../../../domain/instances/survey.js'
 import { rangeOf } from '../../parsing/request-flags.js'
 
 /**

@@ -1,11 +1,11 @@
 import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
-import { stateOf } from '../../../base/instances/instance-report.js'
-import { isInDoubt, newestAndOldest } from '../../../base/instances/rollout-machine.js'
-import type { Attempt, RolloutRecord, Verdict } from '../../../base/instances/rollout-record.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import type { Identity } from '../../../client/config/reporter.js'
 import type { Fallbacks, Rollout, Turn } from '../../../client/config/rollout.js'
 import type { PrefixSnapshot } from '../../../client/index.js'
+import { stateOf } from '../../../domain/instances/instance-report.js'
+import { isInDoubt, newestAndOldest } from '../../../domain/instances/rollout-machine.js'
+import type { Attempt, RolloutRecord, Verdict } from '../../../domain/instances/rollout-record.js'
 import { changedNames, type Environment, type RollingPolicy } from './supervisor.js'
 
 /** For this long after a start, an exit is held against the values. */

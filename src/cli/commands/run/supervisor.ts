@@ -1,6 +1,6 @@
 import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
-import { QuietPeriod } from '../quiet-period.js'
+import { QuietPeriod } from '../shared/quiet-period.js'
 
 export type Environment = ReadonlyMap<string, string>
 

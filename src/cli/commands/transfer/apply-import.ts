@@ -7,7 +7,7 @@ import {
   WriteConflict,
 } from '../../../transfer/index.js'
 import { describeKey } from '../../output/diff-printing.js'
-import { type ImportStore, transferStoreOf } from '../stored-entries.js'
+import { type ImportStore, transferStoreOf } from '../shared/stored-entries.js'
 
 /**
  * Applies a plan and returns the last revision.

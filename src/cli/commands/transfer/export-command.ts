@@ -1,6 +1,6 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { reservedPrefix } from '../../../base/keys/reserved-prefix.js'
+import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
 import {
   type ConfigFormat,
   type ExportFormat,
@@ -18,7 +18,7 @@ import { ProgressLine } from '../../output/progress-line.js'
 import { isGiven } from '../../parsing/flag.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { readPrefix } from '../stored-entries.js'
+import { readPrefix } from '../shared/stored-entries.js'
 import { ExportContent } from './export-content.js'
 import { exportToFile } from './export-file.js'
 import { configFileText, exportFormatOf, forTerminal } from './export-format.js'

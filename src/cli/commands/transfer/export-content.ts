@@ -25,7 +25,7 @@ import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { nameStyleOf } from '../name-style.js'
+import { nameStyleOf } from '../shared/name-style.js'
 import { configFileText, exportFormatOf } from './export-format.js'
 import type { Rendering } from './file-updater.js'
 

@@ -12,7 +12,7 @@ import {
 import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { nameStyleOf } from '../name-style.js'
+import { nameStyleOf } from '../shared/name-style.js'
 
 /** Reads `--format`, and rejects the flags that contradict it. */
 export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | ConfigFormat {

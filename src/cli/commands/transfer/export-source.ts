@@ -3,8 +3,8 @@ import type { StoredEntry } from '../../../transfer/index.js'
 import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../client-flags.js'
-import { entryOf, type RangeStore, readPrefix } from '../stored-entries.js'
+import { withStore } from '../shared/client-flags.js'
+import { entryOf, type RangeStore, readPrefix } from '../shared/stored-entries.js'
 import type { ExportContent, Keys } from './export-content.js'
 
 /** What an export reads: a cluster, or with `--from` a replayed archive. */
@@ -23,7 +23,7 @@ export async function withExportSource<T>(
 ): Promise<T> {
   const point = pointOf(command, 'at')
   if (command.flags.from !== undefined) {
-    const { withArchivedKeys } = await import('../archive/archived-keys.js')
+    const { withArchivedKeys } = await import('../backup/archived-keys.js')
     return withArchivedKeys(command, point, process, work)
   }
   return withStore(command, process, async (store) =>

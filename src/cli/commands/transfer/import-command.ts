@@ -2,8 +2,8 @@ import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
-import { belongsToClient, countClientKeys, holdsOffsets } from '../../../base/keys/client-keys.js'
 import type { RemoteStore } from '../../../client/index.js'
+import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
 import {
   concernsImport,
   defaultTransactionLimits,
@@ -41,8 +41,8 @@ import { SecretScreen } from '../../output/secret-screen.js'
 import { reasonOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { stopSignal, withStore } from '../client-flags.js'
-import { type RangeStore, readPrefix, transferStoreOf } from '../stored-entries.js'
+import { stopSignal, withStore } from '../shared/client-flags.js'
+import { type RangeStore, readPrefix, transferStoreOf } from '../shared/stored-entries.js'
 import { applyImport, limitAdvice } from './apply-import.js'
 import { type CheckedEntry, schemaProblems } from './schema-check.js'
 

@@ -11,7 +11,7 @@ import type { Replayed } from '../../../archive/replay/index.js'
 import { listOwnedAlike } from '../../../archive/snapshots/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
-import { namePartitions } from '../../../base/keys/topic-names.js'
+import { namePartitions } from '../../../domain/keys/topic-names.js'
 import {
   type RecordsSummary,
   recordsPathOf,

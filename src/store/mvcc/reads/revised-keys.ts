@@ -1,5 +1,5 @@
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
-import { isReservedKey } from '../../../base/keys/reserved-keys.js'
+import { isReservedKey } from '../../../domain/keys/reserved-keys.js'
 import { RevisedKey, RevisionResponse } from '../../../wire/index.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'

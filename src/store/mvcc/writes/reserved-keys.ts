@@ -1,4 +1,4 @@
-import { isReservedKey, reservedSpan } from '../../../base/keys/reserved-keys.js'
+import { isReservedKey, reservedSpan } from '../../../domain/keys/reserved-keys.js'
 import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from '../../../wire/index.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import { spanOf } from '../reads/key-reader.js'

@@ -1,7 +1,7 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { program } from '../../../base/caller.js'
-import { offsetsFolder } from '../../../base/keys/consumer-offsets.js'
 import { pause } from '../../../base/time/clock.js'
+import { offsetsFolder } from '../../../domain/keys/consumer-offsets.js'
 import { isAtRevision } from '../../../wire/index.js'
 import type { BrokerContext } from '../context.js'
 import { put, txn } from './requests.js'

@@ -1,8 +1,8 @@
 import { invariant } from '../../../base/errors/errors.js'
 import { currentFormat } from '../../../base/formats.js'
 import { toHexId } from '../../../base/ids.js'
-import { reservedPrefix } from '../../../base/keys/reserved-prefix.js'
-import { topicsFolder } from '../../../base/keys/topic-names.js'
+import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
+import { topicsFolder } from '../../../domain/keys/topic-names.js'
 import type { KeyValue } from '../../../wire/index.js'
 
 /** Key prefixes for each kind of metadata. */

@@ -1,6 +1,6 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { program } from '../../../base/caller.js'
-import { reservedSpan } from '../../../base/keys/reserved-keys.js'
+import { reservedSpan } from '../../../domain/keys/reserved-keys.js'
 import type { ReplicatedStore } from '../../../store/index.js'
 import type { KeyValue } from '../../../wire/index.js'
 import { decodeLineage, type Lineage, lineageKey, type Placement } from './lineage.js'

@@ -1,5 +1,5 @@
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
-import { topicNameProblem } from '../../../base/keys/topic-names.js'
+import { topicNameProblem } from '../../../domain/keys/topic-names.js'
 
 const maxPartitions = 10_000
 

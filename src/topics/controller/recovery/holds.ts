@@ -2,7 +2,7 @@
 
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { essentialTopicController } from '../../../base/caller.js'
-import { withOffsetsUpTo } from '../../../base/keys/consumer-offsets.js'
+import { withOffsetsUpTo } from '../../../domain/keys/consumer-offsets.js'
 import { isAtRevision, isCreatedAt, type TxnRequest } from '../../../wire/index.js'
 import type { BrokerContext } from '../context.js'
 import { offsetKeys, updateOffsets } from '../metadata/consumer-keys.js'

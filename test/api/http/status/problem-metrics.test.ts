@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { problemSampler } from '../../../../src/api/http/status/problem-metrics.js'
-import { problem } from '../../../../src/base/problems/kinds.js'
 import { pause } from '../../../../src/base/time/clock.js'
+import { problem } from '../../../../src/domain/problems/kinds.js'
 import { MemberStatus } from '../../../../src/wire/index.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 

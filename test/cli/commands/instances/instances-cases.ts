@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { encodeReport, stateOf } from '../../../../src/base/instances/instance-report.js'
-import { Surveyor } from '../../../../src/base/instances/survey.js'
 import { systemClock } from '../../../../src/base/time/clock.js'
 import { connect } from '../../../../src/client.js'
+import { encodeReport, stateOf } from '../../../../src/domain/instances/instance-report.js'
+import { Surveyor } from '../../../../src/domain/instances/survey.js'
 import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
 

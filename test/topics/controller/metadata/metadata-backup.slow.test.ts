@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { reservedSpan } from '../../../../src/base/keys/reserved-keys.js'
+import { reservedSpan } from '../../../../src/domain/keys/reserved-keys.js'
 import type { BackupDatabase } from '../../../../src/topics/controller/index.js'
 import { CreateTopicRequest, DeleteTopicRequest } from '../../../../src/wire/index.js'
 import { SimulatedBrokers } from '../simulated-brokers.js'

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { reservedSpan } from '../../../../src/base/keys/reserved-keys.js'
+import { reservedSpan } from '../../../../src/domain/keys/reserved-keys.js'
 import type { EmbeddedStore } from '../../../../src/embed/embedded-store.js'
 import { bytes, deleteOp, putOp, rejection, txnOp } from '../../../support/requests.js'
 import { waitFor } from '../../../support/wait-for.js'

@@ -1,0 +1,186 @@
+import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
+import { prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import { abridge, excerpt } from '../../../base/encoding/quoting.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import { systemClock } from '../../../base/time/clock.js'
+import { ProcessRef } from '../../../base/time/process-ref.js'
+import { connectStore, Mirror, type MirrorProgress } from '../../../client/index.js'
+import { type Preview, printPreview } from '../../output/dry-run.js'
+import { counted, printLine, printProblem } from '../../output/printing.js'
+import { ProgressLine } from '../../output/progress-line.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { sameSignalMs, stopSignals } from '../../stop-signals.js'
+import { ClientFlags } from '../shared/client-flags.js'
+
+/**
+ * Runs `metastore mirror` until interrupted.
+ * @throws MetastoreError with a user-facing message
+ */
+export async function runMirror(
+  command: Subcommand<'mirror'>,
+  process: CommandProcess,
+): Promise<void> {
+  const flags = new ClientFlags(command.flags, process.env)
+  const from = flags.get('from')
+  if (from === undefined) throw configurationError('mirror: --from is required')
+  const maxOperations = Number(flags.get('max-txn-ops') ?? 128)
+  if (!Number.isSafeInteger(maxOperations) || maxOperations < 1) {
+    throw configurationError('--max-txn-ops: must be a positive integer')
+  }
+  const source = connectStore(flags.endpoints('from'), flags.connectOptions('from-'))
+  const destination = connectStore(flags.endpoints('to'), flags.connectOptions('to-'))
+  const isDryRun = command.flags['dry-run']
+  // A dry run's standard output is only its result.
+  const report = new Report(
+    isDryRun ? process.stderr : process.stdout,
+    process.stderr,
+    !isDryRun && command.flags.json,
+  )
+  const mirror: Mirror = new Mirror({
+    source,
+    destination,
+    maxOperations,
+    range: prefixRange(toByteString(Buffer.from(flags.get('prefix') ?? ''))),
+    mayOverwrite: command.flags.overwrite,
+    clock: systemClock,
+    ...signalsOf(process),
+    onProgress: (progress) => report.show(progress, mirror.leased.count),
+  })
+  let isComplete = false
+  const work: Promise<Preview | undefined> = isDryRun
+    ? previewOf(mirror)
+    : mirror.run().then((result) => {
+        isComplete = result
+        return undefined
+      })
+  // Client sockets do not keep the process alive.
+  const preview = await new ProcessRef().during(work).finally(() => {
+    source.close()
+    destination.close()
+    report.end()
+    warnOfLeasedKeys(mirror, isDryRun, process.stderr)
+    // Scripts read the last status, which has not changed if the mirror had caught up before.
+    if (isComplete && process.stderr.isTTY) process.stderr.write('the destination is complete\n')
+  })
+  if (preview !== undefined) await printPreview(preview, command, process)
+}
+
+/** The first signal stops the mirror, and a second one skips its final copy. */
+function signalsOf(process: CommandProcess): { signal: CancelSignal; forceSignal: CancelSignal } {
+  const [signal, forceSignal] = [new CancelSource(), new CancelSource()]
+  let firstMs: number | undefined
+  for (const [name] of stopSignals()) {
+    process.on(name, () => {
+      firstMs ??= systemClock.nowMs()
+      const isSecond = systemClock.nowMs() - firstMs >= sameSignalMs
+      const source = isSecond ? forceSignal : signal
+      source.abort(name)
+    })
+  }
+  return { signal, forceSignal }
+}
+
+async function previewOf(mirror: Mirror): Promise<Preview> {
+  const fields = await mirror.preview()
+  const { added, changed, deleted } = fields
+  return { action: `add ${counted(added, 'key')}, change ${changed} and delete ${deleted}`, fields }
+}
+
+function warnOfLeasedKeys(
+  { leased: { count, example } }: Mirror,
+  isDryRun: boolean,
+  stderr: CommandProcess['stderr'],
+): void {
+  if (example === undefined) return
+  const keys = `${counted(count, 'leased key')}, such as ${excerpt(example.toString())},`
+  printProblem(
+    stderr,
+    isDryRun
+      ? `${keys} would be copied without a lease`
+      : `${keys} will never expire at the destination; delete such keys there, or, if no client writes there yet, mirror again with --overwrite until they have expired at the source`,
+  )
+}
+
+/** Interval between progress lines when the output is not a terminal. */
+const lineIntervalMs = 10_000
+
+/** Reports progress: in place on a terminal, otherwise as periodic lines. */
+class Report {
+  readonly #output: NodeJS.WriteStream
+  readonly #stderr: CommandProcess['stderr']
+  readonly #isTerminal: boolean
+  readonly #line: ProgressLine
+  readonly #isJson: boolean
+  #state: MirrorProgress['kind'] | 'caught-up' | undefined
+  #text = ''
+  #printed = ''
+  #printedAtMs = 0
+  #hasWarned = false
+
+  constructor(output: NodeJS.WriteStream, stderr: CommandProcess['stderr'], isJson: boolean) {
+    this.#isJson = isJson
+    this.#output = output
+    this.#stderr = stderr
+    this.#isTerminal = stderr.isTTY === true
+    this.#line = new ProgressLine(stderr)
+  }
+
+  show(progress: MirrorProgress, leasedKeys: number): void {
+    if (leasedKeys > 0) this.#warnOnce()
+    this.#text = this.#isJson ? jsonOf(progress) : textOf(progress)
+    const isCaughtUp = progress.kind === 'following' && progress.behind === 0
+    const state = isCaughtUp ? 'caught-up' : progress.kind
+    const isNews = state !== this.#state
+    this.#state = state
+    const isDue = systemClock.nowMs() - this.#printedAtMs >= lineIntervalMs
+    if (isNews || (isDue && (this.#isJson || !this.#isTerminal))) this.#print()
+    const leased = leasedKeys > 0 ? `, ${counted(leasedKeys, 'leased key')}` : ''
+    this.#line.show(textOf(progress) + leased)
+  }
+
+  /** Prints the final status, which shows whether the mirror had caught up. */
+  end(): void {
+    this.#print()
+  }
+
+  /** Warns early, because a mirror that is killed cannot report the keys that it leaves. */
+  #warnOnce(): void {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    this.#line.clear()
+    printProblem(
+      this.#stderr,
+      'leases are not copied: a leased key, such as a lock, becomes permanent at the destination if the mirror stops before the source deletes it',
+    )
+  }
+
+  #print(): void {
+    this.#line.clear()
+    if (this.#text !== this.#printed) printLine(this.#output, this.#text)
+    this.#printed = this.#text
+    this.#printedAtMs = systemClock.nowMs()
+  }
+}
+
+function jsonOf({ kind: state, ...details }: MirrorProgress): string {
+  return JSON.stringify({
+    state,
+    ...('error' in details ? { error: details.error.message } : details),
+  })
+}
+
+function textOf(progress: MirrorProgress): string {
+  switch (progress.kind) {
+    case 'copying':
+      return `copying: ${counted(progress.keys, 'key')}`
+    case 'following':
+      return `following: ${counted(progress.behind, 'revision')} behind`
+    case 'waiting':
+      return `waiting: ${abridge(progress.error.message)}`
+    case 'restarting':
+      return `copying again: ${abridge(progress.error.message)}`
+    case 'incomplete':
+      return `incomplete: ${abridge(progress.error.message)}`
+  }
+}

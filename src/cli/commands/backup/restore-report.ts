@@ -1,0 +1,59 @@
+import type { MemberConfiguration } from '../../../member/configuration/index.js'
+import type { Restored, RestoreOptions } from '../../../member/install/restore/restore.js'
+import { counted, printLine, printProblem } from '../../output/printing.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import type { SnapshotReading } from './snapshot-objects.js'
+
+export interface RestoreRequest
+  extends Pick<RestoreOptions, 'environment' | 'configuration' | 'raisedBy'>,
+    SnapshotReading {}
+
+/** The result of a restore, with what its source adds to the output. */
+export interface RestoreReport extends Restored {
+  readonly fields?: object
+  readonly lines?: readonly string[]
+  readonly warnings?: readonly string[]
+  /** Where the records were expected. */
+  readonly recordsPath: string
+}
+
+export function printReport(
+  report: RestoreReport,
+  { dataDirectory, name }: MemberConfiguration,
+  isJson: boolean,
+  { stdout, stderr }: CommandProcess,
+): void {
+  const { revision, changes, leases, topics, records } = report
+  if (isJson) {
+    const recordsFields = { records: records?.records, recordsPath: records?.path }
+    const result = { name, dataDirectory, revision, changes, leases, topics, ...recordsFields }
+    printLine(stdout, JSON.stringify({ ...result, ...report.fields }))
+  } else {
+    for (const line of report.lines ?? []) printLine(stdout, line)
+    printLine(
+      stdout,
+      `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
+    )
+    if (records !== undefined) {
+      printLine(
+        stdout,
+        `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
+      )
+    }
+    printLine(stdout, `revision ${revision}`)
+  }
+  if (records === undefined && topics > 0) {
+    printProblem(
+      stderr,
+      `the records of ${counted(topics, 'topic')} are left out because ${report.recordsPath} does not exist; partitions start empty`,
+    )
+  }
+  for (const warning of report.missingRecords) printProblem(stderr, warning)
+  if (report.rewoundConsumers > 0) {
+    printProblem(
+      stderr,
+      `set the offsets of ${counted(report.rewoundConsumers, 'consumer')} back to the end of the restored records`,
+    )
+  }
+  for (const warning of report.warnings ?? []) printProblem(stderr, warning)
+}

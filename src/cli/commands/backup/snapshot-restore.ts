@@ -1,0 +1,119 @@
+import { isS3Url } from '../../../archive/target/index.js'
+import { excerpt } from '../../../base/encoding/quoting.js'
+import { configurationError } from '../../../base/errors/errors.js'
+import {
+  checkInitialCluster,
+  readConfigText,
+  readConfiguration,
+} from '../../../member/configuration/index.js'
+import { checkedTarget, defaultRaise } from '../../../member/install/restore/restore.js'
+import { restoreFromFile } from '../../../member/install/restore/restore-file.js'
+import { system } from '../../../member/system/index.js'
+import { recordsPathOf } from '../../../topics/backup/index.js'
+import { type Preview, printPreview } from '../../output/dry-run.js'
+import { counted, printProblem } from '../../output/printing.js'
+import { ProgressLine } from '../../output/progress-line.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { keyFileOf } from './key-file.js'
+import { printReport, type RestoreReport, type RestoreRequest } from './restore-report.js'
+import { readStatus } from './snapshot-command.js'
+import { withSnapshotFiles } from './snapshot-objects.js'
+
+/** Runs `metastore snapshot restore`. */
+export async function restoreSnapshot(
+  command: Subcommand<'snapshot restore'>,
+  process: CommandProcess,
+): Promise<void> {
+  const { flags } = command
+  const path = pathOf(command)
+  const progress = new ProgressLine(process.stderr)
+  const settings = Object.entries(flags).filter(
+    (each): each is [string, string] => typeof each[1] === 'string',
+  )
+  const sources = { flags: new Map(settings), environment: process.env, readFile: readConfigText }
+  const { configuration } = readConfiguration(sources)
+  await checkInitialCluster(configuration, { clock: system.clock, lookUp: system.network.lookUp })
+  const request = {
+    environment: system,
+    configuration,
+    raisedBy: raiseOf(command),
+    progress,
+    keyFile: keyFileOf(flags, process, configuration),
+    stderr: process.stderr,
+  }
+  if (flags['dry-run']) {
+    const preview = await previewRestore(command, path, request).finally(() => progress.clear())
+    return printPreview(preview, command, process)
+  }
+  const restoring =
+    path === undefined
+      ? (await import('./archive-restore.js')).restoreArchive(command, request, process)
+      : restoreFile(path, request)
+  const report = await restoring.finally(() => progress.clear())
+  printReport(report, configuration, flags.json, process)
+  if (request.raisedBy === 0 && report.leases > 0) {
+    printProblem(process.stderr, reusedRevisionsWarning(report))
+  }
+}
+
+/** Stopping the writers does not stop the revisions: it makes their leases expire. */
+function reusedRevisionsWarning({ leases, revision }: RestoreReport): string {
+  return (
+    `the backup has ${counted(leases, 'lease')}, and a lease that expires creates a revision even without writers. ` +
+    `If the old cluster went past revision ${revision}, --bump-revision 0 reuses revisions and watchers miss events: ` +
+    'restore without that flag, or restart all clients'
+  )
+}
+
+/** Returns undefined with `--from`. */
+function pathOf({ operands: [path], flags }: Subcommand<'snapshot restore'>): string | undefined {
+  const fail = (problem: string) => configurationError(`snapshot restore: ${problem}`)
+  if (flags.from !== undefined) {
+    if (path !== undefined) throw fail('give a file or --from, not both')
+    if (flags.from === '') throw fail('--from needs a directory or s3://BUCKET/PREFIX')
+    return undefined
+  }
+  const stray = (['to', 'timeline'] as const).find((name) => flags[name] !== undefined)
+  if (stray !== undefined) throw fail(`--${stray} needs --from`)
+  if (path === undefined) throw fail('missing file name')
+  return path
+}
+
+function raiseOf({ flags }: Subcommand<'snapshot restore'>): number {
+  const text = flags['bump-revision']
+  const raise = Number(text ?? defaultRaise)
+  if (Number.isSafeInteger(raise) && raise >= 0) return raise
+  throw configurationError(
+    `--bump-revision: must be a non-negative integer, not ${excerpt(text ?? '')}`,
+  )
+}
+
+async function previewRestore(
+  command: Subcommand<'snapshot restore'>,
+  path: string | undefined,
+  request: RestoreRequest,
+): Promise<Preview> {
+  const { environment, configuration, progress, keyFile } = request
+  await checkedTarget({ environment, configuration })
+  const { name, dataDirectory } = configuration
+  const { revision } =
+    path === undefined
+      ? await (await import('./archive-restore.js')).plannedEnd(command, keyFile)
+      : await withSnapshotFiles(path, request, (files) => readStatus(path, files, progress))
+  return {
+    action: `restore up to revision ${revision} for member ${name} into ${dataDirectory}`,
+    fields: { name, dataDirectory, maxRevision: revision },
+  }
+}
+
+async function restoreFile(path: string, request: RestoreRequest): Promise<RestoreReport> {
+  const onRestored = (changes: number) =>
+    request.progress.show(`restoring: ${counted(changes, 'change')}`)
+  // Fails before a long download.
+  if (isS3Url(path)) await checkedTarget(request)
+  const restored = await withSnapshotFiles(path, request, (files, keyFile) =>
+    restoreFromFile({ ...request, path, keyFile, onRestored }, files),
+  )
+  return { ...restored, recordsPath: recordsPathOf(path) }
+}

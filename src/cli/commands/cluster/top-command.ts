@@ -1,0 +1,146 @@
+import { escapeControls, quote } from '../../../base/encoding/quoting.js'
+import { isTemporaryError } from '../../../base/errors/error-kinds.js'
+import {
+  configurationError,
+  hasCode,
+  MetastoreError,
+  messageOf,
+} from '../../../base/errors/errors.js'
+import { pause, systemClock } from '../../../base/time/clock.js'
+import type { RemoteStore } from '../../../client/index.js'
+import { AdminService } from '../../../wire/generated/services.js'
+import {
+  ActivityOrder,
+  type GetClientActivityRequest,
+  type GetPrefixSizesRequest,
+  type GetPrefixSizesResponse,
+  SizeOrder,
+} from '../../../wire/index.js'
+import { drained, printLine, printProblem } from '../../output/printing.js'
+import {
+  jsonOfTop,
+  linesOfTop,
+  missingWarnings,
+  screenOfTop,
+  type Top,
+} from '../../output/top-printing.js'
+import { countOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { stopSignal, withStore } from '../shared/client-flags.js'
+
+const refreshMs = 2000
+/** Sizes take a scan of the key index, so they are refreshed less often. */
+const sizesRefreshMs = 10_000
+/** The most lone folders, such as `/` and `/registry/`, to descend through. */
+const maxDescents = 4
+const defaultTimeoutMs = 30_000
+
+/** The order of the prefixes and of the clients for each value of `--sort`. */
+const orders = new Map<string, readonly [sizes: number, activity: number]>([
+  ['keys', [SizeOrder.KEYS, ActivityOrder.TIME]],
+  ['bytes', [SizeOrder.BYTES, ActivityOrder.BYTES]],
+  ['history', [SizeOrder.HISTORY_BYTES, ActivityOrder.TIME]],
+  ['requests', [SizeOrder.TOTAL_BYTES, ActivityOrder.REQUESTS]],
+  ['time', [SizeOrder.TOTAL_BYTES, ActivityOrder.TIME]],
+  ['watches', [SizeOrder.TOTAL_BYTES, ActivityOrder.WATCHES]],
+])
+
+interface Query {
+  readonly sizes: GetPrefixSizesRequest
+  readonly activity: GetClientActivityRequest
+}
+
+/** Runs `metastore top`. */
+export function runTop(command: Subcommand<'top'>, process: CommandProcess): Promise<void> {
+  const query = queryOf(command)
+  const isJson = command.flags.json
+  const run = async (store: RemoteStore) => {
+    if (!isJson && process.stdout.isTTY && process.env.TERM !== 'dumb') {
+      return refresh(store, query, process)
+    }
+    const top = await readTop(store, query)
+    const lines = isJson ? [JSON.stringify(jsonOfTop(top))] : linesOfTop(top)
+    for (const line of lines) printLine(process.stdout, line)
+    for (const warning of missingWarnings(top)) printProblem(process.stderr, warning)
+    await drained(process.stdout)
+  }
+  return withStore(command, process, run, defaultTimeoutMs)
+}
+
+function queryOf(command: Subcommand<'top'>): Query {
+  const sort = command.flags.sort ?? 'time'
+  const order = orders.get(sort)
+  if (order === undefined) {
+    const names = [...orders.keys()].join(', ')
+    throw configurationError(`--sort: must be one of ${names}, not ${quote(sort)}`)
+  }
+  const common = {
+    prefix: Buffer.from(command.operands[0] ?? ''),
+    limit: countOf(command, 'limit'),
+  }
+  return { sizes: { ...common, order: order[0] }, activity: { ...common, order: order[1] } }
+}
+
+/** Redraws until interrupted. The last screen stays, so that a prefix can be copied from it. */
+async function refresh(store: RemoteStore, query: Query, process: CommandProcess): Promise<void> {
+  const { stdout } = process
+  const signal = stopSignal(process)
+  let top: Top | undefined
+  let sizedMs = 0
+  while (!signal.aborted) {
+    let problem: string | undefined
+    try {
+      const sizes = systemClock.nowMs() - sizedMs < sizesRefreshMs ? top?.sizes : undefined
+      const isFirst = top === undefined
+      top = await readTop(store, query, signal, sizes)
+      if (sizes === undefined) sizedMs = systemClock.nowMs()
+      // Scrolls what the terminal shows into its scrollback instead of overwriting it.
+      if (isFirst) stdout.write('\n'.repeat(stdout.rows || 0))
+    } catch (error) {
+      if (signal.aborted) return
+      if (top === undefined || !isTemporaryError(error)) throw error
+      problem = escapeControls(`Not up to date: ${messageOf(error)}`)
+    }
+    const lines = screenOfTop(top, (stdout.rows || 24) - 1, problem)
+    // Line wrapping is off while drawing, so that the terminal cuts long lines.
+    stdout.write(`\x1b[?7l\x1b[H${lines.map((line) => `\x1b[K${line}\n`).join('')}\x1b[J\x1b[?7h`)
+    await pause(systemClock, refreshMs, signal)
+  }
+}
+
+async function readTop(
+  store: RemoteStore,
+  query: Query,
+  signal?: AbortSignal,
+  knownSizes?: GetPrefixSizesResponse,
+): Promise<Top> {
+  const options = { signal, repeatable: true, isRead: true, needsLeader: false }
+  const readSizes = async () => {
+    let sizes = await store.call(AdminService.getPrefixSizes, query.sizes, options)
+    for (let descents = 0; descents < maxDescents && sizes.childCount === 1; descents++) {
+      const [only] = sizes.children
+      if (only === undefined || only.isKey) break
+      const below = await store.call(
+        AdminService.getPrefixSizes,
+        { ...query.sizes, prefix: only.prefix },
+        options,
+      )
+      // A lone folder of plain keys says more than a list of its keys.
+      if (below.children.every(({ isKey }) => isKey)) break
+      sizes = below
+    }
+    return sizes
+  }
+  try {
+    const [sizes, activity] = await Promise.all([
+      knownSizes ?? readSizes(),
+      store.call(AdminService.getClientActivity, query.activity, options),
+    ])
+    return { prefix: query.sizes.prefix, sizes, activity }
+  } catch (error) {
+    if (!hasCode(error, 'unimplemented')) throw error
+    const message = 'top needs metastore 0.4.0 or later; this server is etcd or an earlier release'
+    throw new MetastoreError(error.code, message, { cause: error })
+  }
+}

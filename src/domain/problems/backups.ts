@@ -1,0 +1,39 @@
+import { formatSeconds } from '../../base/time/durations.js'
+import { type ArchiveSummary, summarizeArchive } from './archive-summary.js'
+import { type Problem, problem } from './kinds.js'
+import { nameOf, type Observation } from './observation.js'
+
+/** A lag of a few upload intervals is normal. */
+const maxLagSeconds = 60
+
+/** Returns undefined if continuous backup is off. */
+export function archiveOf(observations: readonly Observation[]): ArchiveSummary | undefined {
+  return summarizeArchive(
+    observations.flatMap((each) => {
+      const { status, details: { archive } = {} } = each
+      if (status === undefined || archive === undefined) return []
+      return { ...archive, name: nameOf(each), hasLeader: status.leader !== 0n }
+    }),
+  )
+}
+
+export function backupProblems(observations: readonly Observation[]): Problem[] {
+  const problems = observations
+    .filter(({ details }) => details?.archive?.failing || details?.backups?.failing)
+    // That problem has the cause, and another remedy.
+    .filter(({ details }) => !details?.problems?.findings.some(({ id }) => id === 'backup-key'))
+    .map((each) =>
+      problem('backup-failing', `the last backup attempt of member ${nameOf(each)} failed`),
+    )
+  const lagSeconds = archiveOf(observations)?.lagSeconds ?? 0
+  if (lagSeconds > maxLagSeconds) {
+    const lag = formatSeconds(Math.ceil(lagSeconds))
+    problems.push(problem('backup-behind', `continuous backup is ${lag} behind`))
+  }
+  // If each member has a directory of its own, only one of them sees the newest snapshot.
+  const schedules = observations.flatMap(({ details }) => details?.backups ?? [])
+  if (schedules.length > 0 && schedules.every(({ overdue }) => overdue)) {
+    problems.push(problem('backup-behind', 'no snapshot was saved in the last two intervals'))
+  }
+  return problems
+}

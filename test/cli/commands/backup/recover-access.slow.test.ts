@@ -1,0 +1,79 @@
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { freePort } from '../../../../src/embed/testing/free-ports.js'
+import { startMember } from '../../../support/member-process.js'
+import { runLine } from '../../../support/run-command.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
+
+test('recover names what a snapshot does to access, and --keep-access prevents it', async () => {
+  await using folder = await temporaryFolder('recover')
+  const [dataDirectory, file, key] = ['data', 'saved.db', 'jwt.key'].map((name) =>
+    join(folder.path, name),
+  )
+  await writeFile(key, 'a secret that signs the tokens')
+  const peerFlag = `--initial-advertise-peer-urls=http://127.0.0.1:${await freePort()}`
+  const flags = [peerFlag, '--bcrypt-cost=4', `--auth-token=jwt,sign-method=HS256,priv-key=${key}`]
+  let endpoint: string
+  let token = ''
+  const post = async (path: string, body: object, authorization = token) => {
+    const url = `http://${endpoint}/v3/${path}`
+    const headers = authorization ? { authorization } : {}
+    return (await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })).json()
+  }
+  const login = async (password: string) =>
+    (await post('auth/authenticate', { name: 'root', password }, '')).token
+  const get = async (given: string) => (await post('kv/range', { key: btoa('key') }, given)).kvs
+  {
+    await using member = await startMember({ engine: 'level', dataDirectory, flags })
+    endpoint = member.endpoint
+    for (const name of ['root', 'former']) await post('auth/user/add', { name, password: 'leaked' })
+    await post('auth/user/grant', { user: 'root', role: 'root' })
+    for (const line of ['put key old', `snapshot save ${file}`, 'put key new'])
+      await runLine(line, { ETCDCTL_ENDPOINTS: endpoint })
+    await post('auth/user/delete', { name: 'former' })
+    await post('auth/enable', {})
+    token = await login('leaked')
+    expect(await get(token)).toHaveLength(1)
+    await post('auth/user/changepw', { name: 'root', password: 'current' })
+  }
+  const recover = (more: string, directory = dataDirectory) =>
+    runLine(`recover --data-dir ${directory} ${peerFlag} --from ${file} ${more}`, {})
+  const { out } = await recover('--dry-run')
+  expect(out).toContain(`Access, compared with the local data:
+  authentication is turned off, so anyone who can connect reads and writes every key
+  removed users return, with working certificates: "former"
+  passwords revert for: "root"
+  to keep the newest access, add --keep-access
+`)
+  expect(JSON.parse((await recover('--dry-run --json')).out).access).toMatchObject({
+    comparedWith: 'the local data',
+    kept: false,
+    changes: { authentication: 'off', returningUsers: ['former'], passwords: ['root'] },
+  })
+  const elsewhere = join(folder.path, 'empty')
+  expect(await recover('--keep-access --yes', elsewhere)).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('omit --keep-access'),
+  })
+  expect(await recover('--yes', elsewhere)).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('nothing newer than the source could be read'),
+  })
+
+  const kept = await recover('--keep-access --yes --json')
+  expect(JSON.parse(kept.out).access).toEqual({
+    comparedWith: 'the local data',
+    kept: true,
+    unread: [],
+    notes: [expect.stringContaining('are kept'), 'authentication stays on'],
+  })
+  await using member = await startMember({ engine: 'level', dataDirectory, flags })
+  endpoint = member.endpoint
+  expect([await get(''), await get(token), await login('leaked')]).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ])
+  expect(await get(await login('current'))).toMatchObject([{ value: btoa('old') }])
+})

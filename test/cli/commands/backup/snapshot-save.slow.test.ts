@@ -1,0 +1,58 @@
+import { mkdir, readdir } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { Authority, writeIdentity } from '../../../support/certificates.js'
+import { createMetastore } from '../../../support/embedded-server.js'
+import { bytes } from '../../../support/requests.js'
+import { interruptedSnapshotCommand, snapshotCommand } from '../../../support/snapshot-command.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
+
+test('only root can save a snapshot over TLS with authentication enabled', async () => {
+  await using folder = await temporaryFolder('save')
+  const authority = await Authority.create()
+  const root = writeIdentity(folder.path, 'root', authority.identity)
+  const own = writeIdentity(folder.path, 'server', await authority.issue())
+  const users = { root: { password: 'a:b' }, ann: { password: 'hers' } }
+  await using server = await createMetastore({
+    tls: { certFile: own.cert, keyFile: own.key },
+    auth: { users, bcryptCost: 4 },
+  })
+  // More than a server sends before it waits for the client.
+  for (let index = 0; index < 8; index++) {
+    await server.store.put({ key: bytes(`k${index}`), value: Buffer.alloc(1_000_000, 'v') })
+  }
+  const backups = `${folder.path}/backups`
+  await mkdir(backups)
+  const flags = ['--endpoints', server.endpoints.join(), '--cacert', root.cert]
+  const save = (...more: string[]) =>
+    snapshotCommand('save', `${backups}/saved.db`, ...flags, ...more)
+  expect(await save('--user', 'ann:hers')).toEqual([1, expect.stringContaining('permission')])
+  expect(await readdir(backups)).toEqual([])
+  const [code, printed] = await save('--user', 'root:a:b')
+  expect([code, printed]).toEqual([0, expect.stringContaining('with 8 changes and 0 leases')])
+  expect(printed).toMatch(/\r[1-9]\d% of 7\.\d MiB.*\r100% of 7\.\d MiB/s)
+  const [, status] = await snapshotCommand('status', `${backups}/saved.db`)
+  expect(status).toMatch(/changes: 8\n.*users: 2\n.*checksum: valid/s)
+})
+
+test('a signal cancels the save and leaves no file', async () => {
+  await using folder = await temporaryFolder('save')
+  await using server = await createMetastore()
+  const [code, printed] = await interruptedSnapshotCommand(
+    (name, listener) => name === 'SIGTERM' && listener(),
+    'save',
+    `${folder.path}/saved.db`,
+    '--endpoints',
+    server.endpoints.join(),
+  )
+  expect([code, printed]).toEqual([1, 'metastore: interrupted by SIGTERM\n'])
+  expect(await readdir(folder.path)).toEqual([])
+})
+
+test.each([
+  [[], 'missing file name'],
+  [['a', 'b'], 'unexpected argument b'],
+  [['a', '--cacert', '/nowhere'], '--cacert: ENOENT'],
+  [['a', '--bump-revision', '1'], '--bump-revision'],
+])('rejects save %j', async (words, problem) => {
+  expect(await snapshotCommand('save', ...words)).toEqual([2, expect.stringContaining(problem)])
+})

@@ -1,0 +1,99 @@
+import { EventEmitter } from 'node:events'
+import { expect, test } from 'vitest'
+import { runCommand } from '../../../../src/cli/command.js'
+import { connect } from '../../../../src/client/index.js'
+import { MetastoreCluster } from '../../../../src/embed/testing/metastore-cluster.js'
+import { serveStore } from '../../../api/grpc/served-store.js'
+import { createMetastore } from '../../../support/embedded-server.js'
+import { testHost } from '../../../support/hosts.js'
+import { waitFor } from '../../../support/wait-for.js'
+
+/** On a terminal, interrupts the command after its first screen. */
+async function run(endpoint: string | undefined, words: string, isTTY = false) {
+  const result = { code: 0, out: '', err: '' }
+  const write = (text: string) => {
+    result.out += text
+    if (text.includes('CLIENT')) process.emit('SIGINT')
+  }
+  const process = Object.assign(new EventEmitter(), {
+    argv: ['node', 'metastore', '--endpoints', endpoint, ...words.split(' ')],
+    env: {},
+    stdout: { write, isTTY, rows: 24 },
+    stderr: { write: (text: string) => (result.err += text) },
+  })
+  result.code = await runCommand(process as never)
+  return result
+}
+
+function post(endpoint: string | undefined, path: string, body: object, signal?: AbortSignal) {
+  const init = { method: 'POST', body: JSON.stringify(body), signal: signal ?? null }
+  return fetch(`http://${endpoint}/v3/${path}?utf8=1`, init)
+}
+
+test('top covers the gRPC and JSON clients of all members, and names a missing one', async () => {
+  await using cluster = await MetastoreCluster.create(3)
+  const [first, second, third] = cluster.members.map(({ endpoints }) => endpoints[0])
+  const top = async (words = 'top') => JSON.parse((await run(first, `${words} --json`)).out)
+  const watching = new AbortController()
+  const watch = { create_request: { key: 'jobs/', range_end: 'jobs0' } }
+  const events = await post(third, 'watch', watch, watching.signal)
+  await using writer = await connect(second)
+  for (let i = 0; i < 10; i++) await writer.put(`jobs/large/${i}`, 'x'.repeat(1000))
+  await writer.put('config/port', '80')
+
+  const all = await top('top --sort requests')
+  expect(all.prefixes).toMatchObject([{ prefix: 'jobs/', keys: 10 }, { prefix: 'config/' }])
+  expect(all.clients[0]).toMatchObject({ kind: 'connection', watches: 0 })
+  expect(all.clients[0].prefixes[0]).toMatchObject({ prefix: 'jobs/large/', requests: 10 })
+  expect(all.clients[0].timeMs).toBeGreaterThan(0)
+  const watcher = async () => (await top('top jobs/ --sort watches')).clients[0]
+  await waitFor('the events', async () => (await watcher()).sentBytes > 10_000)
+  expect((await watcher()).prefixes).toMatchObject([{ prefix: 'jobs/', watches: 1 }])
+  expect((await top('top config/')).total).toMatchObject({ keys: 1, requests: 1, watches: 0 })
+  expect(events.ok).toBe(true)
+  watching.abort()
+  await waitFor('the watch to close', async () => (await top()).total.watches === 0)
+
+  const name = cluster.members[2]?.name ?? ''
+  await cluster.kill(name)
+  const { code, out, err } = await run(first, 'top')
+  expect({ code, err }).toEqual({
+    code: 0,
+    err: expect.stringContaining(`${name} did not respond`),
+  })
+  expect(out).toMatch(/^ +10 .* {4}jobs\/large\/$/m)
+})
+
+test('top needs root, names users, and escapes their text', async () => {
+  await using server = await createMetastore()
+  const [endpoint] = server.endpoints
+  const name = 'eve\x1b[2J'
+  await post(endpoint, 'auth/role/add', { name: 'root' })
+  for (const user of ['root', name])
+    await post(endpoint, 'auth/user/add', { name: user, password: 'p' })
+  await post(endpoint, 'auth/user/grant', { user: 'root', role: 'root' })
+  await post(endpoint, 'auth/enable', {})
+  await run(endpoint, 'put \x1b]0;title\x07/key 1 --user root:p')
+  await run(endpoint, `get secret/key --user ${name}:p`)
+  expect(await run(endpoint, `top --user ${name}:p`)).toMatchObject({
+    code: 1,
+    out: '',
+    err: expect.stringContaining('permission denied'),
+  })
+  expect((await post(endpoint, 'metastore/top/clients', {})).ok).toBe(false)
+  const { code, out } = await run(endpoint, 'top --user root:p', true)
+  expect(code).toBe(0)
+  expect(out).toContain('user eve\\u001b[2J from 127.0.0.1:')
+  expect(out).toContain('\\x1b]0;title\\x07/')
+  expect(out).not.toContain(name)
+  expect(out).not.toContain('\x07')
+})
+
+test('top explains an older server and rejects an unknown column', async () => {
+  await using served = await serveStore({ host: testHost })
+  expect(await run(served.endpoint, 'top')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('needs metastore 0.4.0'),
+  })
+  expect((await run(served.endpoint, 'top --sort size')).code).toBe(2)
+})
