@@ -180,6 +180,11 @@ const repeats: Projects = {
 export default defineConfig({
   test: {
     maxWorkers: cores,
+    coverage: {
+      exclude: ['{dist,examples,scripts,test}/**', '**/generated/**'],
+      reporter: ['text-summary', 'html', 'json'],
+      reportOnFailure: true,
+    },
     // Report only tests that are slow even for a busy machine.
     slowTestThreshold: 10_000,
     projects: Object.entries({ ...projects, ...(isProjectNamed ? repeats : {}) }).map(
