@@ -5,7 +5,7 @@ import { newestModifiedMs } from './modified.js'
 
 const source = join(root, 'src', 'ui')
 /** Import and export share their code with the command line. */
-const shared = [join(root, 'src', 'transfer'), join(root, 'src', 'base')]
+const shared = ['transfer', 'domain', 'base'].map((name) => join(root, 'src', name))
 const built = join(output, 'ui')
 
 /** Builds the web UI into `dist/ui`, unless it is up to date. */

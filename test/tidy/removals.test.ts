@@ -109,8 +109,8 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     'fills a new copy; deletes a log that it has copied, and the copies of a deleted topic',
   ],
   'topics/partitions/partition-groups.ts': [
-    '2 remove',
-    'passes a removal on to the storage; sets a replica aside for a better copy',
+    '3 remove',
+    'passes a removal on to the storage; sets a replica aside for a better copy; a partial copy',
   ],
   'topics/partitions/records/record-files.ts': [
     '2 remove, 1 truncate',
