@@ -6,7 +6,12 @@ import type { Codec } from '../../../src/base/encoding/bytes.js'
 import { PeerService } from '../../../src/consensus/peers/generated/services.js'
 import { callMetadata } from '../../../src/consensus/peers/handshake.js'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
-import { ForwardedRequest, PeerMessage, PeerSnapshotHeader } from '../../../src/wire/index.js'
+import {
+  ForwardedRequest,
+  PeerMessage,
+  PeerSnapshotHeader,
+  ProcessRequest,
+} from '../../../src/wire/index.js'
 import { damagedMessage } from '../../api/grpc/fuzz/random-message.js'
 import { cases } from '../../support/effort.js'
 import { RawClient } from '../../support/raw-client.js'
@@ -40,8 +45,8 @@ function harmless<T>(codec: Codec<T>, isHarmless: (message: T) => boolean) {
 
 /**
  * Generates corrupt RPCs, and RPCs with a valid group ID whose contents reach the leader. Members
- * trust each other, so none claims a later term, adds a voter or accepts entries that the leader
- * lacks, which the leader would correctly act on.
+ * trust each other, so none claims a later term, adds a voter, reports lost writes or accepts entries
+ * that the leader lacks, which the leader would correctly act on.
  */
 function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
   const inGroup = (id: bigint) => (inner: Buffer) =>
@@ -61,6 +66,9 @@ function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
   const forwarded = damaged('ForwardedRequest').filter(
     harmless(ForwardedRequest, ({ memberChange }) => memberChange?.add?.isLearner !== false),
   )
+  const processRequest = damaged('ProcessRequest').filter(
+    harmless(ProcessRequest, ({ takenPart }) => !takenPart?.introduction?.youAreOverruled),
+  )
   const piece = damaged('PeerSnapshotPiece')
   const call = (method: Call[0], ...messages: fc.Arbitrary<Buffer>[]) =>
     fc.tuple(fc.constant(method), fc.tuple(...messages))
@@ -69,7 +77,7 @@ function callsTo(groupId: bigint, term: number): fc.Arbitrary<Call> {
     call('exchange', batch, batch, batch),
     call('ask', damaged('PeerRequest')),
     call('ask', forwarded.map(inGroup(groupId))),
-    call('ask', damaged('ProcessRequest').map(inGroup(0n))),
+    call('ask', processRequest.map(inGroup(0n))),
     call('sendSnapshot', piece),
     call('sendSnapshot', header, piece, piece),
     call('tunnel', damaged('PeerTunnelData'), damaged('PeerTunnelData')),
