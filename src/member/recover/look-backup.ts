@@ -31,7 +31,7 @@ import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import { recordsPathOf, SavedTopics } from '../../topics/backup/index.js'
-import { withAncestry } from '../ancestry/compare.js'
+import { isReplaced, withAncestry } from '../ancestry/compare.js'
 import { mountProblem } from '../decide/read-archive.js'
 import type { MemberEnvironment } from '../environment.js'
 import { nameFile, withSnapshot } from '../install/restore/restore.js'
@@ -93,6 +93,11 @@ export async function lookAtBackup(
     if (timeline.unreadable !== undefined) throw timeline.unreadable
     const memberIds = found.members.map(({ id }) => id)
     const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
+    const successor = await findUnrecordedSuccessor(target, catalogue, history, signal)
+    if (successor !== undefined) {
+      const problem = `timeline ${timeline.id} is recorded as current, but a recovery replaced it with timeline ${successor.id}`
+      return { ...found, kind: 'unusable', problem }
+    }
     const abandoned = await findAbandonment(target, timeline, signal)
     return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
   } catch (error) {
@@ -103,6 +108,22 @@ export async function lookAtBackup(
       : 'unusable'
     return { ...found, kind, problem: messageOf(error) }
   }
+}
+
+/** An earlier copy of the backup lacks a recovery's claim, so the timeline that its cluster then writes is not current. */
+async function findUnrecordedSuccessor(
+  target: Target,
+  { timelines, current }: Catalogue,
+  latest: History,
+  signal: AbortSignal | undefined,
+): Promise<Timeline | undefined> {
+  for (const each of timelines) {
+    const id = unforkedId(each)
+    const isDecided = latest.origins.includes(id) || current?.passedOver.includes(id)
+    if (isDecided || each.periods.length === 0 || each.end.timeMs <= latest.end.timeMs) continue
+    if (isReplaced(latest, await readAncestry(target, timelineAncestryKey(id), signal))) return each
+  }
+  return undefined
 }
 
 export async function historyOf(

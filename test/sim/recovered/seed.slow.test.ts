@@ -290,3 +290,26 @@ test('a new role counts as a write that the backup lacks', async () => {
   await site.serve('b')
   expect((await site.recover('a')).action).toBe('choose')
 })
+
+test('a recovered timeline counts even if an earlier copy of the backup names another as current', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  const { objects } = cluster.bucket
+  const earlier = objects.get('continuous/current')
+  site.killAll()
+  await site.seed('a', 'local')
+  await site.serve('a')
+  await put(cluster, 'a', 'key', 'new')
+  await cluster.advance(settleMs)
+  cluster.wipeDisk('a')
+  for (const key of objects.keys()) if (/lineage|recover/.test(key)) objects.delete(key)
+  objects.set('continuous/current', earlier)
+  const { facts, plan } = await cluster.complete(site.begin('b'))
+  expect(plan).toMatchObject({
+    action: 'choose',
+    next: expect.arrayContaining([expect.stringContaining('--timeline')]),
+  })
+  await site.recover('b', { from: 'backup', timeline: facts.backup.problem.split(' ').at(-1) })
+  await site.serve('b')
+  expect(await read(cluster, 'b', 'key')).toBe('new')
+})
