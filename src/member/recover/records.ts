@@ -98,7 +98,14 @@ function highestOf(facts: RecoveryFacts, start: SeedRecord['highest']): SeedReco
   const ends = [start, ...copiesOf(facts).map(({ history }) => history.end)]
   if (prepared?.kind === 'seed') ends.push(prepared.highest)
   if (backup?.highest) ends.push(backup.highest)
-  const starting = seedsOf(facts).flatMap(({ isStarting, fork }) => (isStarting ? fork : []))
+  // A stored offer counts even if its machine is back without the data.
+  const ownId = prepared?.kind === 'seed' ? prepared.id : undefined
+  const stored = (backup?.offers ?? []).flatMap(({ seed }) =>
+    seed && seed.fork.id !== ownId ? seed : [],
+  )
+  const starting = [...seedsOf(facts), ...stored].flatMap(({ isStarting, fork }) =>
+    isStarting ? fork : [],
+  )
   const revisions = [...ends, ...startedForks(facts), ...starting].map(({ revision }) => revision)
   return {
     revision: Math.max(backup?.snapshot?.revision ?? 0, claimedRevision(facts), ...revisions),
