@@ -26,7 +26,10 @@ export function joinLosses(
     if (!peer.lineages.has(groupId)) return !hasWrites
     const theirs = epochsOf(peer.lineages.get(groupId), peer.history?.origins[0] ?? '')
     const kept = sharedOffset(theirs, epochs, origins) ?? 0
-    const isVouched = theirs.some(({ offset, isComplete }) => isComplete && offset === kept)
+    // A quorum vouches only for the epoch that it ended, and not for one that another recovery began.
+    const at = theirs.findIndex((epoch) => sharedOffset([epoch], epochs, origins) === Infinity)
+    const next = at < 0 ? undefined : theirs[at + 1]
+    const isVouched = next?.isComplete && next.offset === kept
     return kept < (isVouched ? committedOffset : endOffset)
   }
   const lost = (local.replicas ?? []).filter(loses)
@@ -69,6 +72,12 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   )
   const losses =
     newer.length > 0 ? [`the records in ${naming(newer)} that are newer than the source`] : []
+  // Nothing returns from a history that is given up, even what it had copied from an earlier one.
+  const forkId = backup?.kind === 'data' && backup.hasRecords ? backup.history.forkId : undefined
+  if (forkId && source && !source.ancestry?.some(({ id }) => id === forkId) && standings.length > 0)
+    losses.push(
+      `any records in ${naming(standings)} that reached the backup only after its last recovery`,
+    )
   const othersOf = ([, { placement }]: (typeof standings)[number]) =>
     placement.hosts.flatMap((host) =>
       host.id === local.memberId || host.name === name ? [] : host.name,

@@ -25,10 +25,16 @@ test.for([...scenarios])('the rules hold for %s', async (steps) => {
   expect((await runRecoverySeed(1, { steps })).failure).toBeUndefined()
 })
 
-test.for(Array.from({ length: 60 }, (_, at) => at + 1))('seed %i passes', async (seed) => {
-  const { failure } = await runRecoverySeed(seed)
-  expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
-})
+/** Each has found a fault that depends on its timing. */
+const regressions = [9500631, 9501363, 9501960, 9502240]
+
+test.for([...Array.from({ length: 60 }, (_, at) => at + 1), ...regressions])(
+  'seed %i passes',
+  async (seed) => {
+    const { failure } = await runRecoverySeed(seed)
+    expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
+  },
+)
 
 test('a failure shrinks to the steps that it needs', async () => {
   using _bug = recoveryBugs.find(({ violation }) => violation.startsWith('rule 5')).inject()

@@ -34,6 +34,10 @@ export class RecordOracle {
   readonly #consumed = new Set<string>()
   readonly #accepted = new Set<string>()
   readonly #retracted = new Set<string>()
+  /** The records that the backup lacked at the time of a recovery. */
+  readonly #savedLate = new Set<string>()
+  /** Those of them that the operator no longer expects from the backup. */
+  readonly #unsaved = new Set<string>()
   /** The acknowledged records that each era has served without. */
   readonly #dropped = new Map<Era, Set<string>>()
   /** The partitions that have served, by era. */
@@ -123,6 +127,10 @@ export class RecordOracle {
       )
     for (const record of this.#heldBy(name))
       if (isNamed(this.appends.get(record).request)) this.givenUp.add(record)
+    if (givesUp.some((line) => line.endsWith('only after its last recovery')))
+      for (const record of this.#savedLate) this.#unsaved.add(record)
+    for (const record of this.appends.keys())
+      if (!this.site.backup.hasRecord(record)) this.#savedLate.add(record)
     for (const [record, { atMs }] of this.appends) if (atMs >= untilMs) this.givenUp.add(record)
   }
 
@@ -158,19 +166,18 @@ export class RecordOracle {
     for (const name of this.site.names) {
       const groups = this.site.partitionsOf(name)
       if (groups === undefined) continue
-      const holdings = new Map(this.#disks.get(name))
       for (const id of new Set(ids)) {
         if (groups.status(id)?.condition !== 'healthy') continue
         const found = await this.site.attempt(
           groups.read(id, groups.status(id).firstOffset),
           requestMs,
         )
-        if (found)
-          holdings.set(`${id}`, [
-            ...new Set([...(holdings.get(`${id}`) ?? []), ...found.records.map(String)]),
-          ])
+        // Time has passed, in which a replica may have moved away.
+        if (!found || groups.status(id)?.condition !== 'healthy') continue
+        const holdings = new Map(this.#disks.get(name))
+        const records = new Set([...(holdings.get(`${id}`) ?? []), ...found.records.map(String)])
+        this.#disks.set(name, holdings.set(`${id}`, [...records]))
       }
-      this.#disks.set(name, holdings)
       this.#everHeld.set(
         name,
         new Set([...(this.#everHeld.get(name) ?? []), ...this.#heldBy(name)]),
@@ -273,7 +280,8 @@ export class RecordOracle {
         isDue(record) && own.get(record).era !== era && this.site.backup.hasRecord(record),
     )
     const fresh = saved.filter(
-      (record) => !line.some((each) => this.#dropped.get(each)?.has(record)),
+      (record) =>
+        !this.#unsaved.has(record) && !line.some((each) => this.#dropped.get(each)?.has(record)),
     )
     if (fresh.length > 0)
       this.report(11, 'the records in the backup are ignored', `${fresh} of ${place}`)
