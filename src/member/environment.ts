@@ -43,7 +43,7 @@ export interface MemberEnvironment {
   readonly memoryBytes?: (() => number) | undefined
   readonly tuning?: MemberTuning | undefined
   /** Creates the data directory from the latest state in a continuous backup. */
-  readonly restoreArchive?: ((options: ArchiveSeedOptions) => Promise<ArchiveSeed>) | undefined
+  readonly restoreArchive?: ((options: ArchiveLoadOptions) => Promise<LoadedArchive>) | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
@@ -77,7 +77,7 @@ export interface AuditOutput {
 
 export type RestoreEnvironment = Pick<MemberEnvironment, 'clock' | 'disk' | 'random'>
 
-export interface ArchiveSeedOptions {
+export interface ArchiveLoadOptions {
   readonly environment: RestoreEnvironment & Pick<MemberEnvironment, 'logger'>
   readonly identity: MemberIdentity
   readonly configuration: MemberConfiguration
@@ -87,7 +87,7 @@ export interface ArchiveSeedOptions {
   readonly signal: AbortSignal | undefined
 }
 
-export interface ArchiveSeed {
+export interface LoadedArchive {
   readonly timeline: string
   /** The last revision in the backup, and its time. */
   readonly restoredRevision: number

@@ -349,7 +349,7 @@ export class NodeComponents implements ReadyHost {
       electionTicks: context.electionTicks,
       heartbeatTicks: context.heartbeatTicks,
       initialElectionTickAdvance: context.initialElectionTickAdvance,
-      isSeed: context.isSeed,
+      isLoader: context.isLoader,
       conditions: this.conditions,
       onWork: context.onWork,
       guard: (step) => this.loop.guard(step),

@@ -77,7 +77,7 @@ export interface RaftNodeOptions {
    */
   readonly initialElectionTickAdvance?: boolean
   /** Whether all other logs are empty. This member alone can win, so it campaigns immediately. */
-  readonly isSeed?: boolean
+  readonly isLoader?: boolean
   /** Ticks between heartbeats. Default 1. */
   readonly heartbeatTicks?: number
   /** Default timeout for proposals and reads. */
@@ -151,7 +151,7 @@ export interface NodeSettings {
   readonly electionTicks: number
   readonly heartbeatTicks: number
   readonly initialElectionTickAdvance: boolean
-  readonly isSeed: boolean
+  readonly isLoader: boolean
   readonly requestTimeoutMs: number
   readonly proposalLimits: ProposalLimits
   readonly snapshotThresholdBytes: number
@@ -176,7 +176,7 @@ export function settingsOf(options: RaftNodeOptions): NodeSettings {
     heartbeatTicks: options.heartbeatTicks ?? 1,
     initialElectionTickAdvance:
       options.initialElectionTickAdvance ?? nodeDefaults.initialElectionTickAdvance,
-    isSeed: options.isSeed ?? false,
+    isLoader: options.isLoader ?? false,
     requestTimeoutMs: options.requestTimeoutMs ?? nodeDefaults.requestTimeoutMs,
     proposalLimits: options.proposalLimits ?? { count: 32_768, bytes: 128 * mebibyte },
     snapshotThresholdBytes: options.storage?.snapshotThresholdBytes ?? 64 * mebibyte,

@@ -3,7 +3,7 @@ import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ArchiveFacts, PeerFacts, StartFacts } from './facts.js'
 import { peersToAsk, quorumOf, votersOf } from './find-members.js'
-import { mayRestore } from './plan-seeding.js'
+import { mayRestore } from './plan-loading.js'
 import { planStart } from './plan-start.js'
 
 /** Asks the planner what this member would do if it lost its data, alone or with all others. */

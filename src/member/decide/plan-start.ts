@@ -21,7 +21,6 @@ import {
   votersOf,
 } from './find-members.js'
 import { awaitBootstrap, bootstrapFlags, planLaterJoin } from './plan-later.js'
-import { planRecovered } from './plan-recovered.js'
 import {
   awaitAll,
   awaitKey,
@@ -30,7 +29,8 @@ import {
   planMigration,
   planRestore,
   unlessOffering,
-} from './plan-seeding.js'
+} from './plan-loading.js'
+import { planRecovered } from './plan-recovered.js'
 import { awaitResponses, cannotJoin, reject, type StartPlan } from './start-plan.js'
 
 /**

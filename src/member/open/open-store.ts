@@ -168,7 +168,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
     requestTimeoutMs: tuning?.requestTimeoutMs ?? requestTimeoutFor(electionTimeoutMs),
     catchUpEntries: configuration.snapshotCatchUpEntries,
     initialElectionTickAdvance: configuration.initialElectionTickAdvance,
-    isSeed: isSeed(options),
+    isLoader: isLoader(options),
     transport: peers.transport(identity.clusterId),
     defer: clock.defer,
     onFatal: fatalErrors.report,
@@ -188,7 +188,7 @@ function nodeOptions(options: MemberStoreOptions): OpenStoreOptions['node'] {
 }
 
 /** Whether this member has just loaded the cluster's only copy of etcd's data. */
-function isSeed({ start }: MemberStoreOptions): boolean {
+function isLoader({ start }: MemberStoreOptions): boolean {
   return start.term !== undefined
 }
 
@@ -222,8 +222,8 @@ async function openEngine(
     folder: directory.levelFolder,
     writeBufferSizeBytes: space.writeBufferSizeBytes,
     offset,
-    // A seed that has peers reads its rows for their hash anyway, and they are waiting for it.
-    ...(isSeed(options) && identity.initialMembers.length > 1 && { verifiedAtOpenBytes: 0 }),
+    // A loader that has peers reads its rows for their hash anyway, and they are waiting for it.
+    ...(isLoader(options) && identity.initialMembers.length > 1 && { verifiedAtOpenBytes: 0 }),
     onBatchWritten: (durationMs) => work.engineCommits.add(durationMs / 1000),
   })
   engine.onFailure((error) => {

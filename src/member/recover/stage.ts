@@ -49,7 +49,7 @@ export async function stageRestore(
       initialMembers: [{ id: memberId, name, peerUrls }],
     },
     highest,
-    isSeed: true,
+    isLoader: true,
     raisedBy: defaultRaise,
     recordIn: (source: Target, parent: Timeline) => ownBackup(run, facts, source, parent),
   }

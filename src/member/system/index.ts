@@ -31,7 +31,7 @@ export const system: Pick<
   heapBytes: heapBytes(),
   memoryBytes,
   restoreArchive: async (options) =>
-    (await import('../install/restore/restore-seed.js')).restoreSeed(options),
+    (await import('../install/restore/restore-latest.js')).restoreLatest(options),
   openAuditOutput: async (options) =>
     (await import('./logs/audit-file.js')).AuditFile.open(options),
 }

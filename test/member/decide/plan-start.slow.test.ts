@@ -10,8 +10,8 @@ import {
   selfAt,
 } from '../../../src/member/decide/find-members.js'
 import { listProblems } from '../../../src/member/decide/list-problems.js'
+import { mayRestore, ownOffer } from '../../../src/member/decide/plan-loading.js'
 import { planRecovered } from '../../../src/member/decide/plan-recovered.js'
-import { mayRestore, ownOffer } from '../../../src/member/decide/plan-seeding.js'
 import { findLostIds, planStart } from '../../../src/member/decide/plan-start.js'
 import { SeedOffer } from '../../../src/wire/index.js'
 import { clusterFlags, configurationOf, peerUrlOf } from '../../sim/world/machine.js'

@@ -9,7 +9,7 @@ import type {
 } from '../../../src/member/environment.js'
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
 import { loadRestore } from '../../../src/member/install/import-etcd.js'
-import { restoreSeed } from '../../../src/member/install/restore/restore-seed.js'
+import { restoreLatest } from '../../../src/member/install/restore/restore-latest.js'
 import {
   readSavedCopies,
   readSavedEnds,
@@ -73,7 +73,7 @@ export function simulatedEnvironment(
     network: memberNetwork(world, options),
     random: world.random,
     logger: options.logger,
-    restoreArchive: restoreSeed,
+    restoreArchive: restoreLatest,
     recoverySteps: {
       readSavedCopies,
       readSavedEnds,

@@ -25,7 +25,7 @@ interface ElectionsOptions
     | 'electionTicks'
     | 'heartbeatTicks'
     | 'initialElectionTickAdvance'
-    | 'isSeed'
+    | 'isLoader'
   > {
   readonly conditions: LeaderConditions
   /** Called when Raft has pending work. */
@@ -44,7 +44,7 @@ export class Elections {
   readonly #options: ElectionsOptions
   readonly #reached = new Set<MemberId>()
   #mayAdvanceTicks: boolean
-  /** Whether this is the group's first election and this member is its seed or has the lowest ID. */
+  /** Whether this is the group's first election and this member is its loader or has the lowest ID. */
   #campaignsFirst = false
   #failoverTimer: Timer | undefined
   /** When this member lost its leader. Undefined while it has one. */
@@ -67,20 +67,20 @@ export class Elections {
   /**
    * Called when `peer` becomes reachable. Once a newly started member reaches a majority, it should
    * hear from any leader within a heartbeat interval, so it skips most of the election timeout. In
-   * a new group, the seed or else the voter with the lowest ID campaigns immediately; the others
+   * a new group, the loader or else the voter with the lowest ID campaigns immediately; the others
    * keep their random timeouts as a fallback.
    */
   connected(peer: MemberId): void {
     if (!this.#mayAdvanceTicks) return
     this.#reached.add(peer)
-    const { memberId, raft, electionTicks, heartbeatTicks, isSeed, onWork } = this.#options
+    const { memberId, raft, electionTicks, heartbeatTicks, isLoader, onWork } = this.#options
     const { voters, votersOutgoing } = raft.configuration
     if (!this.#reachesMajority(voters) || !this.#reachesMajority(votersOutgoing)) return
     this.#mayAdvanceTicks = false
     const { term, lastIndex, leaderId } = raft.status()
     if (leaderId !== noMember) return
     const isNewGroup = term === 0 && lastIndex === 0
-    this.#campaignsFirst = isSeed || (isNewGroup && voters.every((voter) => voter >= memberId))
+    this.#campaignsFirst = isLoader || (isNewGroup && voters.every((voter) => voter >= memberId))
     if (this.#campaignsFirst) raft.campaign()
     const ticks = electionTicks - 1 - (isNewGroup ? 0 : heartbeatTicks)
     for (let tick = 0; tick < ticks && raft.status().role === 'follower'; tick++) raft.tick()
@@ -93,9 +93,9 @@ export class Elections {
    */
   tick(): void {
     if (!this.#campaignsFirst) return
-    const { raft, isSeed } = this.#options
+    const { raft, isLoader } = this.#options
     const { term, role } = raft.status()
-    if ((isSeed || term === 0) && role === 'pre-candidate') raft.campaign()
+    if ((isLoader || term === 0) && role === 'pre-candidate') raft.campaign()
     else this.#campaignsFirst = false
   }
 

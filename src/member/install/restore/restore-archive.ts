@@ -132,9 +132,9 @@ function unreadableWarnings({ catalogue }: PlannedPoint): string[] {
 async function loneMemberWarnings(
   { initialMembers }: MemberIdentity,
   { plan }: PlannedPoint,
-  { target, signal, isSeed }: ArchiveRestoreOptions,
+  { target, signal, isLoader }: ArchiveRestoreOptions,
 ): Promise<string[]> {
-  if (isSeed || initialMembers.length > 1) return []
+  if (isLoader || initialMembers.length > 1) return []
   // The data is restored by now, and an unreadable list must not undo that.
   const members = await readLatestMembers(target, plan.timeline, signal).catch(() => undefined)
   if (members === undefined || members.length < 2) return []
@@ -173,9 +173,9 @@ async function restoreReplayed(
   options: ArchiveRestoreOptions,
 ): Promise<Omit<RestoredArchive, 'planned' | 'replayed'>> {
   const { state } = replayed
-  const { target, signal, raisedBy, isSeed } = options
+  const { target, signal, raisedBy, isLoader } = options
   const pause = async () => signal?.throwIfAborted()
-  const derived = isSeed ? identity : await withOwnClusterId(identity, replayed, pause)
+  const derived = isLoader ? identity : await withOwnClusterId(identity, replayed, pause)
   const captured = state.capture(pause)
   try {
     let step: 'scanning' | 'restoring' = 'scanning'
@@ -198,7 +198,7 @@ async function restoreReplayed(
     step = 'restoring'
     const usedRevision = (clusterId: bigint) => usedRevisionOf(planned, clusterId)
     const timeline = unforkedId(replayed.plan.timeline)
-    const holds = options.holdsPartitions ? 'all' : isSeed ? 'held' : 'none'
+    const holds = options.holdsPartitions ? 'all' : isLoader ? 'held' : 'none'
     const restored = await restore(
       { ...source, topics, records, usedRevision, timeline, holds, untilMs },
       derived,

@@ -52,7 +52,7 @@ export async function restoreFromFile(
     },
   files: Pick<FileSystem, 'open'>,
 ): Promise<RestoredFile> {
-  const { path, raisedBy, configuration, isSeed, keyFile, recordIn } = options
+  const { path, raisedBy, configuration, isLoader, keyFile, recordIn } = options
   const { clock, disk, random } = options.environment
   const { folder, name } = splitLocation(path)
   const target =
@@ -70,12 +70,12 @@ export async function restoreFromFile(
     const siblings = target && (await readSiblings(target, name).catch(skip))
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
-      if (raisedBy === defaultRaise && !isSeed) warnings.push(unknownWarning)
+      if (raisedBy === defaultRaise && !isLoader) warnings.push(unknownWarning)
       return { ...restored, warnings }
     }
     const { catalogue, restores } = siblings
     // The members of a cluster must get the same revision, whatever each finds beside its file.
-    const isAlone = isSeed || configuration.initialCluster.length < 2
+    const isAlone = isLoader || configuration.initialCluster.length < 2
     const usedRevision = () => (isAlone ? usedRevisionOf(siblings, restores) : 0)
     const restored = await restoreDataDirectory({ ...options, usedRevision }, files)
     const parent = catalogue.timelines.find(({ periods }) =>

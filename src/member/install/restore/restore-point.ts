@@ -57,7 +57,7 @@ export interface PlannedPoint {
  * @throws MetastoreError see {@link planRestore} and {@link agreeOnPoint}
  */
 export async function planPoint(
-  request: PointRequest & Pick<RestoreOptions, 'environment' | 'isSeed'>,
+  request: PointRequest & Pick<RestoreOptions, 'environment' | 'isLoader'>,
   identity: MemberIdentity,
 ): Promise<PlannedPoint> {
   const { target, point, relativeText, timeline, signal } = request
@@ -66,7 +66,7 @@ export async function planPoint(
   const restores = await listRestores(target, signal)
   const ownPlan = () => planWithin(catalogue, request, clock.dateMs())
   // A member that restores alone has nobody to agree with.
-  if (request.isSeed || identity.initialMembers.length < 2)
+  if (request.isLoader || identity.initialMembers.length < 2)
     return { catalogue, restores, plan: ownPlan() }
   let own: Choice | undefined
   const agreement = await agreeOnPoint({

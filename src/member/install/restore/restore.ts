@@ -91,7 +91,7 @@ export interface RestoreOptions extends InstallOptions {
   /** Default: derived from the configuration. */
   readonly identity?: MemberIdentity
   /** Whether only this member is restored, and the others receive the data through Raft. */
-  readonly isSeed?: boolean | undefined
+  readonly isLoader?: boolean | undefined
   /** The last known Raft term, which the restore raises. Default: the snapshot's. */
   readonly term?: number | undefined
   /** What members are known to have reached beyond the source. The restore continues above it. */
@@ -211,25 +211,27 @@ export async function restore(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { topics, records: found } = source
-  const { raisedBy, isSeed, environment, highest = { revision: 0, term: 0 } } = options
+  const { raisedBy, isLoader, environment, highest = { revision: 0, term: 0 } } = options
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   const spans = found?.summary.spans
   let identity = configured
   let records: PlannedRecords | undefined
-  if ((found !== undefined || isSeed) && topics.count > 0) {
-    // The partitions of a seed grow back as the other members join.
-    const members = identity.initialMembers.filter(({ id }) => !isSeed || id === identity.memberId)
+  if ((found !== undefined || isLoader) && topics.count > 0) {
+    // The partitions of a loader grow back as the other members join.
+    const members = identity.initialMembers.filter(
+      ({ id }) => !isLoader || id === identity.memberId,
+    )
     // Members that restore independently must agree.
-    const epochId = toHexId(isSeed ? randomPositiveId(environment.random) : BigInt(savedRevision))
+    const epochId = toHexId(isLoader ? randomPositiveId(environment.random) : BigInt(savedRevision))
     const plan = new RestorePlan(topics, members, savedRevision + 1, {
       spans,
       epochId,
-      origin: isSeed ? (source.timeline ?? `before-${epochId}`) : undefined,
+      origin: isLoader ? (source.timeline ?? `before-${epochId}`) : undefined,
       holds: source.holds ?? 'none',
       untilMs: source.untilMs,
     })
-    if (found !== undefined && !isSeed) {
+    if (found !== undefined && !isLoader) {
       const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)
       identity = { ...identity, clusterId }
     }

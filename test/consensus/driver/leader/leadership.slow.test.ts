@@ -209,7 +209,7 @@ test('a proposal that waits for a leadership transfer is encoded once', async ()
 
 const voters = [1n, 2n, 3n]
 
-function startOf(memberId: bigint, isSeed = false) {
+function startOf(memberId: bigint, isLoader = false) {
   const raft = new Raft(
     raftOptions({ id: memberId, configuration: configurationOf(voters), preVote: true }),
   )
@@ -223,7 +223,7 @@ function startOf(memberId: bigint, isSeed = false) {
     electionTicks: 10,
     heartbeatTicks: 1,
     initialElectionTickAdvance: true,
-    isSeed,
+    isLoader,
     timeoutMs: 1000,
     onWork: () => {},
   })

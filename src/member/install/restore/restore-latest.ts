@@ -6,7 +6,7 @@ import {
 } from '../../../archive/format/index.js'
 import { isTargetUnavailable } from '../../../archive/target/index.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
-import type { ArchiveSeed, ArchiveSeedOptions } from '../../environment.js'
+import type { ArchiveLoadOptions, LoadedArchive } from '../../environment.js'
 import { withManualRestore } from '../../errors.js'
 import { defaultRaise } from './restore.js'
 import {
@@ -17,8 +17,8 @@ import {
 
 const progressIntervalMs = 5000
 
-/** Restores an archive's latest state on the one member that seeds a cluster. */
-export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveSeed> {
+/** Restores an archive's latest state on the loader, from which the other members receive it. */
+export async function restoreLatest(options: ArchiveLoadOptions): Promise<LoadedArchive> {
   const { clock, logger } = options.environment
   let loggedMs = Number.NEGATIVE_INFINITY
   // The cluster stays the same, so an unfinished recovery is still unfinished.
@@ -27,7 +27,7 @@ export async function restoreSeed(options: ArchiveSeedOptions): Promise<ArchiveS
   const restored = await restoreFromArchive({
     ...options,
     ancestry: forks.length > 0 ? encodeAncestry(forks) : undefined,
-    isSeed: true,
+    isLoader: true,
     raisedBy: defaultRaise,
     point: { kind: 'latest' },
     relativeText: undefined,

@@ -1,4 +1,4 @@
-// Restores and migrations. One member loads the data and the others join it, so no two copies have to agree.
+// Restores and migrations. One member, the loader, loads the data and the others join it, so no two copies have to agree.
 
 import { type Abandonment, isAt, newFlagsOf, newUrlOf } from '../../archive/format/index.js'
 import { isS3Url } from '../../archive/target/index.js'
