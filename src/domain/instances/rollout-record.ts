@@ -52,7 +52,7 @@ export interface Candidate {
 }
 
 /**
- * A copy from another cluster can name revisions of another history. So whoever reads the keys at
+ * A copy from another cluster can name revisions of another history. So a client that reads the keys at
  * a state's revision must compare their marks with the state's.
  */
 export interface RolloutRecord {

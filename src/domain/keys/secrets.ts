@@ -27,7 +27,7 @@ const secretWords = new RegExp(
     // Any other kind of key, such as `STRIPE_KEY`.
     `\\w(?<![ /]${plainKinds})[ /]key(?: pem)?/$`,
     `\\w(?<![ /](?:${plainKinds}|${quantities}))[ /]keys/$`,
-    // Whoever knows a webhook's URL can post to it.
+    // Anyone who knows a webhook's URL can post to it.
     '(?: webhook|web ?hooks?[ /]ur[il]s?)/$',
   ].join('|'),
 )

@@ -24,7 +24,7 @@ export class AbandonedMarks {
   readonly #target: Target
   readonly #backup: ContinuousBackup
   readonly #log: AppliedLog
-  /** An old directory that hangs takes one thread, and none of the current target's calls. */
+  /** Separate from the current target's, so that a hung old directory blocks one thread and not the backup. */
   readonly #files: TargetFiles
   /** The warnings that this process has logged. */
   readonly #warned = new Set<string>()
@@ -165,7 +165,7 @@ export class AbandonedMarks {
     }
     const own = await findOwnEnd(old, cluster, signal)
     if (own === 'foreign') return undefined
-    // Whoever has cleared the mark still writes there, so it is stored once for each end.
+    // Mark each end position only once. If the mark has disappeared, a cluster that still writes there has cleared it.
     if (own === undefined || own.end.index === earlier.markedIndex) return earlier
     if (!(await hasMovedOn(old, own, target, cluster, signal))) return earlier
     const url = target.locate()

@@ -93,7 +93,7 @@ export async function requestReplacement(
       // The rejection of a member that is still listed has its own remedy.
       needsMemberAdd ||=
         kind === 'permission-denied' && !members.some((each) => each.name === replaces)
-      // Only a leader says so, and forcing a new cluster beside it would split the cluster.
+      // This error comes from a leader, so the cluster has a quorum. Advising a recovery would split it.
       hasQuorum ||= kind === 'member-runs'
     } finally {
       describer.close()

@@ -49,7 +49,8 @@ export function peersWithData(facts: StartFacts): PeerWithData[] {
     .sort((a, b) => b.restoredRevision - a.restoredRevision || b.appliedIndex - a.appliedIndex)
   const listing = all.filter((peer) => selfAt(facts, peer) !== undefined)
   if (listing.length > 0) return listing
-  // Only a restore may pass over them: the archive of a member that creates a cluster is not its own.
+  // No peer lists this member. If it is about to restore, the archive identifies its cluster, and
+  // peers of other clusters are ignored. Otherwise the archive may be another cluster's, so all count.
   if (archive.kind !== 'restorable' || !flags.restoreIfEmpty || flags.replacedMember) return all
   return all.filter(({ clusterId }) => clusterId === archive.clusterId)
 }
@@ -76,7 +77,7 @@ export function peersToAsk(facts: StartFacts): Addressed[] {
   ]
 }
 
-/** No earlier list counts, because it may lead to what is left of the old cluster. */
+/** Ignores the configured and archived member lists, which may name survivors of the replaced cluster. */
 function membersToJoin({ peers }: StartFacts, { peerUrls, clusterId }: JoinRecord): Addressed[] {
   const reported = [...peers.values()].flatMap((peer) =>
     peer.kind === 'data' && peer.clusterId === clusterId && peer.isServing ? peer.members : [],

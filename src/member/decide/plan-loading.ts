@@ -75,7 +75,7 @@ export function planRestore(facts: StartFacts): StartPlan {
   }
   if (archive.abandoned !== undefined) return awaitNewUrl(facts, archive.abandoned)
   const others = members.filter((each) => each !== self)
-  // Only etcd's files have a membership ID. They may be newer than the archive.
+  // An offer with a membership ID is for etcd's files, which may be newer than the archive. It blocks the restore.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
   if (missing.length > 0) {
     const hint = `${startThem}.\nIf they are gone for good, ${recoveryAdvice(flags)}`

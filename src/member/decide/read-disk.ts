@@ -69,7 +69,7 @@ export async function readDisk(
     case 'imported-data-lost':
       return lost(startError(configuration, 'data-lost', importedDataLost))
     case 'empty': {
-      // The ID depends on the token but not on the list, so only a new token starts afresh.
+      // The ID depends on the token but not on the list, so only a new token creates a new cluster.
       const { memberId } = identityFromFlags(configuration)
       const [joiningId] = await markers.list('joining')
       const joining = joiningId && markers.pathOf('joining', joiningId)

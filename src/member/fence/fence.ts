@@ -113,7 +113,8 @@ export class Fence {
     if (forks.length === 0 || this.#closing.signal.aborted || fatalErrors.signal.aborted) return
     if (!this.#guarded?.isReplayed()) return
     const { store } = this.#guarded
-    // A new member passes through the replaced history, and publishes its version once it has caught up.
+    // While a new member replays the log, its data predates the fork and looks replaced.
+    // So wait until it has published its version, which it does after catching up.
     if (store.versionOf(identity.memberId) === undefined) return
     const { bootstrap, ancestry: text } = store.recorded
     const origins = bootstrap ? [originOf(identity.clusterId, bootstrap)] : []

@@ -161,7 +161,8 @@ export async function lookAtPoint(
     abandoned: await findAbandonment(target, timeline, signal),
     point,
     untilMs: plan.point.kind === 'time' ? plan.point.timeMs : undefined,
-    // Only the replay finds an earlier point's entry, and a later one would vouch for writes that are given up.
+    // The log position of an earlier point is unknown until the replay. `through` may lie beyond it,
+    // and would make the source appear to have writes that the operator is giving up.
     position:
       point.kind === 'latest'
         ? through

@@ -146,7 +146,7 @@ function planWithoutCluster(facts: RecoveryFacts): RecoveryPlan {
   ])
 }
 
-/** Only a readable backup can show that the operator's choice for this member has lapsed. */
+/** The operator named a source here. While the backup is unreadable, assume that no later recovery has overridden that. */
 function mayBeNamedSeed({ prepared, backup }: RecoveryFacts): boolean {
   const isUnreadable = backup?.kind === 'unreachable' || backup?.kind === 'locked'
   return isUnreadable && prepared?.kind === 'seed' && prepared.isDeliberate

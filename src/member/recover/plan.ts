@@ -27,7 +27,7 @@ export interface SeedPlan extends Explained {
   readonly position: Position
   /** Whether an earlier run has restored the source already. */
   readonly isRestored?: boolean
-  /** Only the command compares access. A starting member chooses no source that gives anything up. */
+  /** Unset when a starting member repeats the plan: it never gives up a write, so it cannot widen access. */
   readonly access?: AccessReport
   /** What `--keep-access` puts in place of the source's users and roles. It has password hashes. */
   readonly keptAccess?: AuthContents
@@ -116,7 +116,7 @@ export function keyFlag({ keyFile }: RecoveryFacts): string {
 export function rehearsal(facts: RecoveryFacts): string {
   const { backup } = facts
   const source = backup?.kind === 'data' ? shellWord(backup.location) : 'FILE'
-  // Peer certificates keep the trial out. Without them, it finds the running cluster and rejects the restore.
+  // Without peer TLS, a rehearsal can reach the production members in the backup, and then rejects the restore.
   const isOpen = facts.peerUrls.some((url) => url.startsWith('http:'))
   const place = isOpen ? ', on a machine that cannot reach the peer ports' : ''
   return `to rehearse, create a separate cluster in an empty directory${place}: metastore init trial=127.0.0.31 && metastore recover --config-file trial/metastore.yaml --from ${source}${keyFlag(facts)}`

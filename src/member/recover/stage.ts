@@ -74,7 +74,8 @@ export async function stageRestore(
     onProgress,
   })
   const { index, term, revision, timeMs, plan } = restored.replayed
-  // A base alone has no time for a raised revision, and the restore would then not cover its own source.
+  // Prefer the catalogue's position. A snapshot stores no time for a raised revision, so with the
+  // replayed position, the restored data would appear to lack the backup's last write.
   const end = index === plan.through.index ? plan.through : { index, term, revision, timeMs }
   const warnings = [
     ...damagedBaseWarnings(restored),

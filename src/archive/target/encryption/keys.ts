@@ -23,7 +23,7 @@ export const loadAge = lazy(() =>
 export interface BackupKeys {
   /** Names the file in messages. */
   readonly origin: string
-  /** The public keys. Whoever knows one can forge a backup, so print {@link ids} instead. */
+  /** The public keys. Anyone who knows one can forge a backup, so print {@link ids} instead. */
   readonly recipients: readonly string[]
   /** The first 16 hexadecimal digits of each recipient's SHA-256. */
   readonly ids: readonly string[]

@@ -42,7 +42,7 @@ function matcher(patterns: string): RegExp {
 const unsafeName = matcher(Object.values(unsafe).join(' '))
 const harmlessName = matcher(harmless)
 
-/** Whether whoever sets this variable can run code in the program. */
+/** Whether setting this variable can run code in the program. */
 export function loadsCode(name: string): boolean {
   return unsafeName.test(name) && !harmlessName.test(name)
 }
