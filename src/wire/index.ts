@@ -1,4 +1,5 @@
 export { BoundedReader, type ReadBounds } from './bounded-reader.js'
+export { rollbackOf } from './commands.js'
 export {
   EncodedKeyValues,
   EncodedRangeResponse,

@@ -1,4 +1,4 @@
-import type { Command, RequestOp } from '../../wire/index.js'
+import { type Command, type RequestOp, rollbackOf } from '../../wire/index.js'
 import { type Plan, readEntries } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { commandOf } from './replayer.js'
@@ -25,9 +25,7 @@ export async function estimatePeakBytes(
       const command = entry.index > base.position.index ? commandOf(entry) : undefined
       if (command === undefined) continue
       bytes += entry.data.length + rowBytes + addedBytes(command)
-      hasRollback ||= Boolean(
-        command.rollback ?? command.rollbackSettings ?? command.rollbackWithOffsets,
-      )
+      hasRollback ||= Boolean(rollbackOf(command))
     }
   }
   // A rollback's entry is small, but can write every value again.

@@ -7,6 +7,7 @@ import {
   type PutRequest,
   type RequestOp,
   type RollbackRequest,
+  rollbackOf,
   type TxnRequest,
 } from '../../../src/wire/index.js'
 import {
@@ -64,7 +65,7 @@ export function execute(state: ModelState, command: Command): ModelResult {
   }
   if (command.txn !== undefined) return work.txn(command.txn)
   // The two commands differ only for consumer offsets, which the workload does not write.
-  const rollback = command.rollback ?? command.rollbackSettings ?? command.rollbackWithOffsets
+  const rollback = rollbackOf(command)
   if (rollback !== undefined) return work.rollBack(rollback)
   if (command.leaseGrant !== undefined) {
     const { id, ttl } = command.leaseGrant

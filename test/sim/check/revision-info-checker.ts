@@ -1,4 +1,9 @@
-import { type Command, type RevisionInfo, RevisionKind } from '../../../src/wire/index.js'
+import {
+  type Command,
+  type RevisionInfo,
+  RevisionKind,
+  rollbackOf,
+} from '../../../src/wire/index.js'
 import type { Scenario } from '../run/scenario.js'
 import { startDateMs } from '../world/environment.js'
 import type { AppliedCommand } from './applied-log.js'
@@ -91,16 +96,10 @@ export class RevisionInfoChecker {
   }
 }
 
-function kindOf({
-  stamp,
-  header,
-  rollback,
-  rollbackSettings,
-  rollbackWithOffsets,
-  leaseRevoke,
-}: Command): RevisionInfo['kind'] {
+function kindOf(command: Command): RevisionInfo['kind'] {
+  const { stamp, header, leaseRevoke } = command
   if (stamp === undefined) return RevisionKind.UNKNOWN
-  if (rollback ?? rollbackSettings ?? rollbackWithOffsets) return RevisionKind.ROLLBACK
+  if (rollbackOf(command)) return RevisionKind.ROLLBACK
   if (leaseRevoke !== undefined) {
     return header?.expiredGrant ? RevisionKind.LEASE_EXPIRY : RevisionKind.LEASE_REVOKE
   }

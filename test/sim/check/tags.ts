@@ -1,4 +1,4 @@
-import type { Command, RequestOp } from '../../../src/wire/index.js'
+import { type Command, type RequestOp, rollbackOf } from '../../../src/wire/index.js'
 
 /*
  * Each client operation carries a unique tag that identifies it wherever it appears. A put has the
@@ -22,8 +22,7 @@ export function taggedEnd(key: string, tag: string): Buffer {
 /** Undefined if the command is not from a client, or may legitimately be applied more than once. */
 export function tagOf(command: Command): string | undefined {
   const { put, deleteRange, txn, leaseGrant } = command
-  if (command.rollback ?? command.rollbackSettings ?? command.rollbackWithOffsets)
-    return command.stamp?.reason
+  if (rollbackOf(command)) return command.stamp?.reason
   if (put !== undefined) return tagOfValue(put.value)
   if (deleteRange !== undefined) return tagOfEnd(deleteRange.rangeEnd)
   if (leaseGrant !== undefined) return `lease ${leaseGrant.id}`

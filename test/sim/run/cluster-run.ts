@@ -5,7 +5,7 @@ import {
   type RaftNodeOptions,
   type StateMachine,
 } from '../../../src/consensus/driver/index.js'
-import { ProcessRequest } from '../../../src/wire/index.js'
+import { ProcessRequest, rollbackOf } from '../../../src/wire/index.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { ArchiveRun } from '../archive/archive-run.js'
 import { AppliedLog } from '../check/applied-log.js'
@@ -180,8 +180,7 @@ export class ClusterRun {
       gaps: this.archive?.checker.reportedGaps.length ?? 0,
       infosChecked: this.infos.checked,
       rollbacks: this.appliedLog.commands.filter(
-        ({ command, wrote }) =>
-          (command.rollback ?? command.rollbackSettings ?? command.rollbackWithOffsets) && wrote,
+        ({ command, wrote }) => rollbackOf(command) && wrote,
       ).length,
       simulatedMs: Math.round(this.clock.nowMs()),
     }
