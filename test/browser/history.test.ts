@@ -63,7 +63,9 @@ test('rolls back a folder after a second preview, skips leased keys, and undoes 
   expect(await stored(served)).toEqual(broken)
 
   await dialog.getByRole('button', { name: 'Roll back 2 keys and delete 1' }).click()
-  await page.getByText('Rolled back 3 keys to revision 3. Skipped 1 client-owned key.').waitFor()
+  await page
+    .getByText('Rolled back 3 keys to revision 3. Skipped 1 leased or consumer offset key.')
+    .waitFor()
   expect(await stored(served)).toEqual({
     'app/port': '80',
     'app/gone': 'dear',

@@ -45,7 +45,9 @@ export function describeOutcome({ target }: Rollback, outcome: RollbackOutcome):
   const { changed, skipped } = outcome
   if (changed === 0) return 'Nothing is left to roll back.'
   const done = `Rolled back ${formatCounted(changed, 'key')} to revision ${formatCount(target)}.`
-  return skipped === 0 ? done : `${done} Skipped ${formatCounted(skipped, 'client-owned key')}.`
+  return skipped === 0
+    ? done
+    : `${done} Skipped ${formatCounted(skipped, 'leased or consumer offset key')}.`
 }
 
 export function describeFailedUndo({ target }: Rollback, error: Error): string {
