@@ -7,8 +7,11 @@ import type { OpenedData } from '../open/open-data.js'
 
 /** A check usually costs one listing. */
 const intervalMs = 15_000
-/** A writer retries within this time, and may fail at a file that the check does not read. */
-const quietMs = 5000
+/**
+ * Work that fails with a key error is retried within this time, because an operator who has corrected
+ * the key file is waiting. An error stays reported that long, since it may concern a file that the check does not read.
+ */
+export const keyRetryMs = 5000
 
 /** The error names paths, and every user may read the status. */
 export function keyProblem(member: string, keyIds?: readonly string[]): Problem {
@@ -65,7 +68,7 @@ export class KeyCheck {
       const [target, owner] = [this.#target, this.#data.peers.directory]
       if (target.encryption === undefined) await target.list('', { signal })
       else await checkKeys({ target, owner, dateMs: clock.dateMs, signal })
-      if (clock.nowMs() >= (this.#fault?.atMs ?? 0) + quietMs) this.#fault = undefined
+      if (clock.nowMs() >= (this.#fault?.atMs ?? 0) + keyRetryMs) this.#fault = undefined
     } catch (error) {
       this.onFailure(error)
       this.#keyIds = (await this.#target.encryption?.keyIds().catch(() => [])) ?? []

@@ -22,12 +22,11 @@ import type { ArchiveFacts } from '../decide/facts.js'
 import { votersOf } from '../decide/find-members.js'
 import { readArchive } from '../decide/read-archive.js'
 import type { OpenedData } from '../open/open-data.js'
-import { keyProblem } from './key-check.js'
+import { keyProblem, keyRetryMs } from './key-check.js'
 
 const intervalMs = 30 * 60_000
 const retries = { firstMs: 2000, maxMs: 5 * 60_000 }
-/** An operator who has corrected the key file waits for the result. */
-const keyRetries = { ...retries, maxMs: 10_000 }
+const keyRetries = { ...retries, maxMs: keyRetryMs }
 
 /**
  * Reports whether the backup would bring the cluster back after the loss of every volume. It plans a
