@@ -2,7 +2,6 @@
 
 import { type ArchivedMember, isAt } from '../../archive/format/index.js'
 import { initialMemberId } from '../../base/ids.js'
-import { majorityOf } from '../../base/majority.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
@@ -100,8 +99,4 @@ export function haveAllResponded(facts: StartFacts): boolean {
 /** A member without a name has never started. */
 export function votersOf(members: readonly ArchivedMember[]): ArchivedMember[] {
   return members.filter(({ isLearner, name }) => !isLearner && name !== '')
-}
-
-export function quorumOf({ length }: readonly Addressed[]): number {
-  return majorityOf(length)
 }

@@ -1,8 +1,9 @@
 import { type ArchivedMember, isAt } from '../../archive/format/index.js'
+import { majorityOf } from '../../base/majority.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ArchiveFacts, PeerFacts, StartFacts } from './facts.js'
-import { peersToAsk, quorumOf, votersOf } from './find-members.js'
+import { peersToAsk, votersOf } from './find-members.js'
 import { mayRestore } from './plan-loading.js'
 import { planStart } from './plan-start.js'
 
@@ -25,7 +26,10 @@ export function listProblems(
   if (voters.length < 2) return []
   // Without --restore-if-empty, a member does not wait for an unreachable archive.
   const facts = afterLoss(flags, { kind: 'none', members: [] })
-  if (planStart(facts).kind === 'create' && quorumOf(flags.initialCluster) < quorumOf(voters)) {
+  if (
+    planStart(facts).kind === 'create' &&
+    majorityOf(flags.initialCluster.length) < majorityOf(voters.length)
+  ) {
     return report('could start a second cluster')
   }
   const asked = [...facts.peers.keys()]

@@ -3,6 +3,7 @@
 import { type Abandonment, isAt, newFlagsOf, newUrlOf } from '../../archive/format/index.js'
 import { isS3Url } from '../../archive/target/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
+import { majorityOf } from '../../base/majority.js'
 import { hintFor } from '../../domain/problems/kinds.js'
 import { rejoinSteps } from '../../domain/problems/recovery-steps.js'
 import { SeedOffer } from '../../wire/index.js'
@@ -17,7 +18,6 @@ import {
   findSelf,
   listedPeers,
   peersToAsk,
-  quorumOf,
   votersOf,
 } from './find-members.js'
 import { reject, type StartPlan, type Wait } from './start-plan.js'
@@ -134,7 +134,8 @@ function membersToRestore(
   const mayBeNew = flags.initialClusterState === 'new' || flags.replacedMember !== ''
   const isComplete = mayBeNew && voters.every((each) => isAt(each, urls))
   const areAllEmpty = unlessOffering(facts, listedPeers(flags), () => true).length === 0
-  const isAwaited = waitedMs < newMemberGraceMs || listed.length - voters.length >= quorumOf(listed)
+  const isAwaited =
+    waitedMs < newMemberGraceMs || listed.length - voters.length >= majorityOf(listed.length)
   return isComplete && (areAllEmpty || isAwaited) ? listed : voters
 }
 

@@ -1,4 +1,5 @@
 import { configurationError } from '../../base/errors/errors.js'
+import { majorityOf } from '../../base/majority.js'
 import {
   addCommand,
   noEtcdDataError,
@@ -16,7 +17,6 @@ import {
   listedPeers,
   peersToAsk,
   peersWithData,
-  quorumOf,
   selfAt,
   votersOf,
 } from './find-members.js'
@@ -193,7 +193,10 @@ function planCreation(facts: StartFacts): StartPlan {
   if (loss) return reject(loss)
   if (initialClusterState === 'existing') return reject(noPeersError())
   const voters = votersOf(facts.archive.members)
-  if (findSelf(flags, voters) && quorumOf(flags.initialCluster) < quorumOf(voters)) {
+  if (
+    findSelf(flags, voters) &&
+    majorityOf(flags.initialCluster.length) < majorityOf(voters.length)
+  ) {
     const hint = `start them, or give a new cluster its own --backup-directory.\nIf they have lost their data too, ${recoveryAdvice(flags)}`
     return cannotJoin(['the backup lists this member with others that may still be running'], hint)
   }
