@@ -1,5 +1,5 @@
 export type { TargetFiles } from './directory-target.js'
-export { isEncrypted, openDecrypted } from './encryption/decrypted-file.js'
+export { decryptedView, isEncrypted, openDecrypted } from './encryption/decrypted-file.js'
 export {
   type BackupKeys,
   generateBackupKey,
@@ -21,3 +21,4 @@ export {
 export { isS3Url, parseS3Url } from './s3-url.js'
 export type { KeyUsage, ReadOptions, Target, TargetOptions } from './target.js'
 export { damaged, isAccessFailure, isTargetUnavailable } from './target-errors.js'
+export { wrapReads } from './wrap-reads.js'

@@ -1,7 +1,7 @@
 import { abortable, type CancelSignal, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
-import type { Target } from '../target/index.js'
+import { type Target, wrapReads } from '../target/index.js'
 
 /**
  * A call to a hung file system cannot be canceled, and occupies one of the threads that also write
@@ -22,26 +22,7 @@ export class TargetCalls {
 
   /** Returns a view of `target` in which each read, and each chunk of a stream, has a deadline. */
   limitReads(target: Target, timeoutMs: number): Target {
-    const run = <Result>(call: () => Promise<Result>) => this.run(timeoutMs, call)
-    return {
-      locate: (name) => target.locate(name),
-      put: (...args) => target.put(...args),
-      delete: (...args) => target.delete(...args),
-      close: () => target.close(),
-      get: (...args) => run(() => target.get(...args)),
-      size: (...args) => run(() => target.size(...args)),
-      list: (...args) => run(() => target.list(...args)),
-      async *stream(...args) {
-        const chunks = target.stream(...args)[Symbol.asyncIterator]()
-        const next = () => run(() => chunks.next())
-        try {
-          for (let chunk = await next(); !chunk.done; chunk = await next()) yield chunk.value
-        } finally {
-          // This queues behind a read that hangs.
-          chunks.return?.().catch(() => {})
-        }
-      },
-    }
+    return wrapReads(target, (_name, read) => this.run(timeoutMs, read))
   }
 
   /** @throws MetastoreError `backup-unreachable` after `timeoutMs`; any error of `call` */

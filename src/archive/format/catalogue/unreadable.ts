@@ -1,5 +1,5 @@
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import type { Target } from '../../target/index.js'
+import { type Target, wrapReads } from '../../target/index.js'
 
 /** The errors of the objects and folders that could not be read, by name. */
 export type Unreadable = ReadonlyMap<string, MetastoreError>
@@ -19,22 +19,7 @@ export async function skippingUnreadable<T>(
     unreadable.set(name, cause)
     throw new MetastoreError('data-corrupt', cause.message, { cause })
   }
-  const skipping: Target = {
-    locate: (name) => target.locate(name),
-    put: (...args) => target.put(...args),
-    delete: (...args) => target.delete(...args),
-    close: () => target.close(),
-    get: (name, options) => target.get(name, options).catch(asDamage(name)),
-    size: (name, options) => target.size(name, options).catch(asDamage(name)),
-    list: (folder, options) => target.list(folder, options).catch(asDamage(folder)),
-    async *stream(name, options) {
-      try {
-        yield* target.stream(name, options)
-      } catch (error) {
-        asDamage(name)(error)
-      }
-    },
-  }
+  const skipping = wrapReads(target, (name, call) => call().catch(asDamage(name)))
   try {
     return await read(skipping, unreadable)
   } catch (error) {

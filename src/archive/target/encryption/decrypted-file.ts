@@ -22,7 +22,15 @@ export async function openDecrypted(
   keys: BackupKeys | undefined,
   label: string,
 ): Promise<FileHandle> {
-  if (!(await isEncrypted(file))) return file
+  return (await isEncrypted(file)) ? decryptedView(file, keys, label) : file
+}
+
+/** Like {@link openDecrypted}, for a file that is known to be encrypted. */
+export async function decryptedView(
+  file: FileHandle,
+  keys: BackupKeys | undefined,
+  label: string,
+): Promise<FileHandle> {
   if (keys === undefined) throw missingKey(label)
   const header = await openHeader(await file.read(maxHeaderBytes, 0), keys, label)
   const fileBytes = await file.size()

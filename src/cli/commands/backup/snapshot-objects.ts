@@ -2,10 +2,10 @@ import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import {
+  decryptedView,
   isEncrypted,
   isS3Url,
   keyFileReader,
-  openDecrypted,
   openObject,
   openRawTarget,
   splitLocation,
@@ -42,6 +42,7 @@ export interface SnapshotReading {
 }
 
 type Files = Pick<FileSystem, 'open'>
+type EncryptionCheck = (file: FileHandle, path: string) => Promise<boolean>
 
 /**
  * Passes `work` the files through which to read the snapshot at a path or S3 URL, and its records,
@@ -53,11 +54,19 @@ export async function withSnapshotFiles<T>(
   work: (files: Files, keyFile: string | undefined) => Promise<T>,
 ): Promise<T> {
   const { progress, keyFile } = reading
-  const decrypting = decrypter(reading)
+  const encrypted = new Map<string, boolean>()
+  const needsKey: EncryptionCheck = async (file, path) => {
+    const found = encrypted.get(path) ?? (await isEncrypted(file))
+    encrypted.set(path, found)
+    return found
+  }
+  const decrypting = decrypter(reading, needsKey)
   if (!isS3Url(location)) {
     // An unreadable file is reported when `work` opens it.
-    const needsKey = keyFile && (await readingFile(files, location, isEncrypted).catch(() => true))
-    return work(decrypting(files), needsKey ? keyFile : undefined)
+    const usesKey =
+      keyFile &&
+      (await readingFile(files, location, (file) => needsKey(file, location)).catch(() => true))
+    return work(decrypting(files), usesKey ? keyFile : undefined)
   }
   return withObject(location, async (target, name) => {
     const object = await openObject(target, name, {})
@@ -74,17 +83,20 @@ export async function withSnapshotFiles<T>(
       if (records !== undefined) return records
       throw Object.assign(new Error(`${path} does not exist`), { code: 'ENOENT' })
     }
-    return work(decrypting({ open }), (await isEncrypted(object)) ? keyFile : undefined)
+    return work(decrypting({ open }), encrypted.get(location) ? keyFile : undefined)
   })
 }
 
 /** Plaintext is read despite a key, but with a warning, because anyone could have written it. */
-function decrypter({ keyFile, progress, stderr }: SnapshotReading): (stored: Files) => Files {
+function decrypter(
+  { keyFile, progress, stderr }: SnapshotReading,
+  needsKey: EncryptionCheck,
+): (stored: Files) => Files {
   const readKeys = keyFile === undefined ? undefined : keyFileReader(files, keyFile)
   const warned = new Set<string>()
   async function decrypt(file: FileHandle, path: string): Promise<FileHandle> {
-    if (await isEncrypted(file).catch(nameFile(path))) {
-      return openDecrypted(file, await readKeys?.(), path)
+    if (await needsKey(file, path).catch(nameFile(path))) {
+      return decryptedView(file, await readKeys?.(), path)
     }
     if (keyFile !== undefined && !warned.has(path)) {
       warned.add(path)
