@@ -356,12 +356,15 @@ describe('the benchmark', () => {
     longTestMs,
   )
 
-  test(
-    'fills the rows beside a noisy neighbour',
-    async () => {
-      const { markdown, failures } = await smallBench('memory', 'beside 50 TLS handshakes', 0)
+  test.each([
+    ['50 TLS handshakes', 4],
+    ['20,000 watchers that are behind', 5],
+  ])(
+    'fills the rows beside %s',
+    async (rows, count) => {
+      const { markdown, failures } = await smallBench('memory', rows, 0)
       expect(failures).toEqual([])
-      expect(figures(markdown)).toEqual(Array(4).fill(expect.stringMatching(/^[\d,.]+/)))
+      expect(figures(markdown)).toEqual(Array(count).fill(expect.stringMatching(/^[\d,.]+/)))
     },
     longTestMs,
   )
@@ -424,7 +427,8 @@ describe('the benchmark', () => {
       })
       expect(failures).toEqual([])
       expect(markdown).toContain('update p50 in the first minute')
-      expect(figures(markdown)).toEqual(Array(2).fill(expect.stringMatching(/^[\d,.]+$/)))
+      expect(markdown).toContain('update p50 beside 6 busy loops')
+      expect(figures(markdown)).toEqual(Array(3).fill(expect.stringMatching(/^[\d,.]+$/)))
     },
     longTestMs,
   )

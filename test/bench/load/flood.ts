@@ -15,6 +15,8 @@ export interface FloodOptions {
   readonly port: number
   readonly flood: Flood
   readonly inFlight: number
+  /** Whether each operation runs to completion once, instead of repeating. */
+  readonly once?: boolean
 }
 
 /**
@@ -26,10 +28,11 @@ export async function flood(options: FloodOptions, stopped: Promise<void>): Prom
   let calls = 0
   const operation = operationOf(options, () => calls++)
   const loops = Array.from({ length: options.inFlight }, async () => {
-    for (;;) await operation()
+    do await operation()
+    while (!options.once)
   })
   // The loops end with the worker process.
-  await Promise.race([stopped, ...loops])
+  await Promise.race([stopped, Promise.all(loops)])
   const elapsedMs = performance.now() - measureFrom
   return { calls, failed: 0, elapsedMs, latencies: new Latencies().recorded }
 }

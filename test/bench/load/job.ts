@@ -33,8 +33,13 @@ export type LoadJob =
       CallAccess &
       Part)
   | EverydayJob
-  /** Keeps a fixed number of operations in flight until stopped. */
-  | { readonly kind: 'flood'; readonly flood: Flood; readonly inFlight: number }
+  /** Keeps a fixed number of operations in flight until stopped, or with `once` until each has completed. */
+  | {
+      readonly kind: 'flood'
+      readonly flood: Flood
+      readonly inFlight: number
+      readonly once?: boolean
+    }
   /** Opens many watches on one key, writes it and counts the events. */
   | ({
       readonly kind: 'fan out'

@@ -7,12 +7,13 @@ import type { EverydayJob } from '../load/job.js'
 import { fillOf } from '../load/jobs.js'
 import type { BenchRow, Outcome, RunTime, Step } from '../measurement.js'
 import { socketEcho, syncedWrite } from './bare-limit-rows.js'
+import { besideBusyLoops } from './busy-loops.js'
 import { deviceWritesKib } from './device-writes.js'
 import { residentMemory } from './process-usage.js'
 import { startTlsCluster, type TlsCluster } from './tls-cluster.js'
 
 export interface EverydaySizes {
-  /** The measurement time under load. An idle cluster and the first-minute row get a quarter of it. */
+  /** The measurement time under load. An idle cluster and the first-minute row get a quarter of it, and the busy loops half. */
   readonly seconds: number
   /** The number of 4 KB values at 200 updates per second. There are a quarter as many at 60, and a tenth at 20. */
   readonly objects: number
@@ -25,6 +26,8 @@ interface Scenario extends EverydaySizes {
   readonly updatesPerSecond: number
   /** Adds a row that is measured before the cluster ages. */
   readonly firstMinute?: boolean
+  /** Adds rows that are measured last, beside this many processes that never sleep. */
+  readonly busyLoops?: number
   readonly delayed?: boolean
   readonly sharedFlags?: readonly string[]
 }
@@ -47,6 +50,7 @@ const latencyRows = [
   { name: 'watch delay p99', series: 'watch', quantile: 'p99Ms' },
   { name: 'send delay p50', series: 'send', quantile: 'p50Ms' },
 ] as const
+const busyRows = latencyRows.filter(({ series }) => series === 'update')
 
 /** Three members with mutual TLS, at fixed request rates. */
 export function everydayGroups(sizes: EverydaySizes): readonly Group[] {
@@ -62,7 +66,7 @@ export function everydayGroups(sizes: EverydaySizes): readonly Group[] {
     standalone([
       idleStep(seconds / 4),
       loadStep(light),
-      loadStep({ ...moderate, firstMinute: true }),
+      loadStep({ ...moderate, firstMinute: true, busyLoops: 6 }),
       loadStep(busy),
     ]),
     { ...standalone([...delayed.map(loadStep), delayCheckStep]), obstacle: delaysObstacle },
@@ -83,7 +87,7 @@ function idleStep(seconds: number): Step<Setup> {
 
 export function loadStep(scenario: Scenario): Step<Setup> {
   const { name, seconds, objects, updatesPerSecond, delayed, sharedFlags = [] } = scenario
-  const { agingWrites, firstMinute } = scenario
+  const { agingWrites, firstMinute, busyLoops } = scenario
   return {
     rows: rowsOf(name, [
       ...(firstMinute ? [{ name: 'update p50 in the first minute', unit: 'ms' }] : []),
@@ -93,6 +97,10 @@ export function loadStep(scenario: Scenario): Step<Setup> {
       ...usageRows,
       { name: 'data directory', unit: 'MiB' },
       { name: 'disk writes per update', unit: 'KiB' },
+      ...(busyLoops ? busyRows : []).map((row) => ({
+        name: `${row.name} beside ${busyLoops} busy loops`,
+        unit: 'ms',
+      })),
     ]),
     async measure(setup, time) {
       await using delays = delayed ? new Delays() : undefined
@@ -108,7 +116,7 @@ export function loadStep(scenario: Scenario): Step<Setup> {
       // A sync would disturb the load, so writes are counted from before the warm-up.
       const writes = countWrites(cluster)
       const { result, load, series, worstMs } = await send(pace, () => usage(cluster, seconds))
-      return [
+      const outcomes = [
         ...(young ? [{ figure: young.series.update?.p50Ms ?? Number.NaN }] : []),
         ...latencyRows.map((row) => ({ figure: series[row.series]?.[row.quantile] ?? Number.NaN })),
         { figure: Math.max(...worstMs), perSecond: worstMs },
@@ -116,6 +124,14 @@ export function loadStep(scenario: Scenario): Step<Setup> {
         ...result,
         directorySize(cluster),
         writes(load.operations ?? 0),
+      ]
+      if (!busyLoops) return outcomes
+      const busy = await besideBusyLoops(busyLoops, () =>
+        send({ ...pace, warmUpMs: pace.warmUpMs / 4, measureMs: pace.measureMs / 2 }),
+      )
+      return [
+        ...outcomes,
+        ...busyRows.map((row) => ({ figure: busy.series.update?.[row.quantile] ?? Number.NaN })),
       ]
     },
   }
