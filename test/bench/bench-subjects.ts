@@ -99,7 +99,8 @@ export function member(
       }),
     restore: (...what) =>
       run(process.execPath, [...launch.nodeFlags, program, ...restoreArguments(...what)], {
-        env: { ...process.env, NODE_EXTRA_CA_CERTS: '', ...environment },
+        // The launcher preloads jemalloc only for members.
+        env: { ...process.env, NODE_EXTRA_CA_CERTS: '', ...environment, LD_PRELOAD: '' },
       }),
     hasTopics: true,
     program,

@@ -426,7 +426,7 @@ describe('the benchmark', () => {
         agingWrites: 100,
       })
       expect(failures).toEqual([])
-      expect(markdown).toContain('update p50 in the first minute')
+      expect(markdown).toContain('update p50 before aging')
       expect(markdown).toContain('update p50 beside 6 busy loops')
       expect(figures(markdown)).toEqual(Array(3).fill(expect.stringMatching(/^[\d,.]+$/)))
     },

@@ -32,7 +32,10 @@ export class LoadGenerator {
   async measure(port: number, job: LoadJob): Promise<Measurement> {
     const running: LoadProcess[] = []
     try {
-      for (const share of this.#shares(job)) running.push(await LoadProcess.start(port, share))
+      const shares = this.#shares(job)
+      while (running.length < shares.length) running.push(await LoadProcess.start())
+      // The workers' rates add up only if they cover the same time.
+      for (const [index, share] of shares.entries()) running[index]?.run(port, share)
       return this.#together(job, await Promise.all(running.map(({ result }) => result)))
     } finally {
       for (const each of running) each.close()
@@ -71,7 +74,8 @@ export class LoadGenerator {
     readonly series: Series
     readonly worstMs: readonly number[]
   }> {
-    const running = await LoadProcess.start(port, job)
+    const running = await LoadProcess.start()
+    running.run(port, job)
     try {
       const warm = pause(job.kind === 'flood' ? 0 : job.warmUpMs).then(work)
       const result = await Promise.race([warm, endedEarly(running)])

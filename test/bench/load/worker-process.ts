@@ -40,8 +40,8 @@ export class LoadProcess {
     this.result.catch(() => undefined)
   }
 
-  /** Resolves once the job has been sent to the worker. */
-  static async start(port: number, job: LoadJob): Promise<LoadProcess> {
+  /** Resolves once the worker is ready for its job. */
+  static async start(): Promise<LoadProcess> {
     program ??= bundleWorker()
     const child = fork(await program, {
       execArgv: ['--max-semi-space-size=32'],
@@ -55,8 +55,11 @@ export class LoadProcess {
     })
     await Promise.race([once(child, 'message'), ended])
     const result = once(child, 'message').then(([message]) => resultOf(message))
-    child.send({ port, job })
     return new LoadProcess(child, endWith(child, Promise.race([result, ended])))
+  }
+
+  run(port: number, job: LoadJob): void {
+    this.#child.send({ port, job })
   }
 
   /** Stops an open loop and waits for its result. */

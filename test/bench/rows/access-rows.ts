@@ -85,7 +85,7 @@ const logInStep: Step<Setup> = {
   rows: [
     { name: `${putsPerSecond} puts/s, authenticated, p99`, unit: 'ms' },
     {
-      name: `${putsPerSecond} puts/s during ${logInsPerSecond} logins/s`,
+      name: `${putsPerSecond} puts/s during ${logInsPerSecond} logins/s at bcrypt cost ${bcryptCost}, p99`,
       unit: 'ms',
     },
   ],
@@ -110,7 +110,7 @@ const logInStep: Step<Setup> = {
 const leaseSteps: readonly Step<Setup>[] = [1_000, 10_000].map((keys) => ({
   rows: [
     {
-      name: `CPU time per put, authenticated, lease with ${keys.toLocaleString('en')} keys`,
+      name: `CPU time per empty put, authenticated, 10 connections, lease with ${keys.toLocaleString('en')} keys`,
       unit: 'µs',
     },
   ],

@@ -101,8 +101,7 @@ async function measureRestores(
   { subject, folder, generator }: Setup,
   sizes: readonly number[],
 ): Promise<Measurement[]> {
-  const { program } = subject
-  if (program === undefined) return []
+  if (subject.program === undefined) return []
   const server = await subject.start(folder, { flags: backupFlags(folder) })
   try {
     const measurements: Measurement[] = []
@@ -111,7 +110,7 @@ async function measureRestores(
       const puts = fillOf({ kind: 'scattered puts', keys: liveKeys }, size - revision)
       await compactDuring(server.endpoint, generator.measure(server.port, puts))
       revision = await archivedThrough(server.endpoint)
-      measurements.push(...(await measureRestore(program, folder, revision)))
+      measurements.push(...(await measureRestore(subject, folder, revision)))
     }
     return measurements
   } finally {
@@ -137,7 +136,7 @@ async function compactDuring(endpoint: string, load: Promise<unknown>): Promise<
 }
 
 export async function measureRestore(
-  program: string,
+  { program = '', launch }: Setup['subject'],
   folder: string,
   revision: number,
   flags: readonly string[] = [],
@@ -149,7 +148,14 @@ export async function measureRestore(
     '--data-dir',
     join(folder, `at-${revision}`),
   ]
-  const restoring = run(process.execPath, [program, 'snapshot', 'restore', ...from, '--json'])
+  const restoring = run(process.execPath, [
+    ...(launch?.nodeFlags ?? []),
+    program,
+    'snapshot',
+    'restore',
+    ...from,
+    '--json',
+  ])
   const memory = peakMemoryMib(restoring.child)
   const { figure: tookMs, cpuMs = Number.NaN } = await timedCommand(() => restoring)
   const { restoredRevision } = JSON.parse((await restoring).stdout)

@@ -136,7 +136,15 @@ function rewrittenRangeSteps(keys: number): DataStep[] {
     .filter((size) => size <= keys)
     .map((size) => {
       const name = `range of ${count(size)} keys, written far apart, ${plural(10)}`
-      return rangesStep(name, { keys, size, countOnly: false }, 10)
+      const step = rangesStep(name, { keys, size, countOnly: false }, 10)
+      return {
+        rows: step.rows,
+        async measure(data, time) {
+          // The rewrite has left the values in the row cache, and a warm-up would bring them back.
+          await data.restart()
+          return step.measure(data, { ...time, maxWarmUpSeconds: 0 })
+        },
+      }
     })
 }
 

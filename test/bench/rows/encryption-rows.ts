@@ -165,11 +165,6 @@ async function restore(
   keyFile: string | undefined,
   revision: number,
 ): Promise<number[]> {
-  const [rate, memory] = await measureRestore(
-    subject.program ?? '',
-    folder,
-    revision,
-    keyFlags(keyFile),
-  )
+  const [rate, memory] = await measureRestore(subject, folder, revision, keyFlags(keyFile))
   return [(rate.cpuMs ?? Number.NaN) * revision, memory.figure]
 }

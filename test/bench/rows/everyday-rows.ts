@@ -13,7 +13,7 @@ import { residentMemory } from './process-usage.js'
 import { startTlsCluster, type TlsCluster } from './tls-cluster.js'
 
 export interface EverydaySizes {
-  /** The measurement time under load. An idle cluster and the first-minute row get a quarter of it, and the busy loops half. */
+  /** The measurement time under load. An idle cluster and the row before aging get a quarter of it, and the busy loops half. */
   readonly seconds: number
   /** The number of 4 KB values at 200 updates per second. There are a quarter as many at 60, and a tenth at 20. */
   readonly objects: number
@@ -25,7 +25,7 @@ interface Scenario extends EverydaySizes {
   readonly name: string
   readonly updatesPerSecond: number
   /** Adds a row that is measured before the cluster ages. */
-  readonly firstMinute?: boolean
+  readonly measuresYoung?: boolean
   /** Adds rows that are measured last, beside this many processes that never sleep. */
   readonly busyLoops?: number
   readonly delayed?: boolean
@@ -66,7 +66,7 @@ export function everydayGroups(sizes: EverydaySizes): readonly Group[] {
     standalone([
       idleStep(seconds / 4),
       loadStep(light),
-      loadStep({ ...moderate, firstMinute: true, busyLoops: 6 }),
+      loadStep({ ...moderate, measuresYoung: true, busyLoops: 6 }),
       loadStep(busy),
     ]),
     { ...standalone([...delayed.map(loadStep), delayCheckStep]), obstacle: delaysObstacle },
@@ -87,10 +87,10 @@ function idleStep(seconds: number): Step<Setup> {
 
 export function loadStep(scenario: Scenario): Step<Setup> {
   const { name, seconds, objects, updatesPerSecond, delayed, sharedFlags = [] } = scenario
-  const { agingWrites, firstMinute, busyLoops } = scenario
+  const { agingWrites, measuresYoung, busyLoops } = scenario
   return {
     rows: rowsOf(name, [
-      ...(firstMinute ? [{ name: 'update p50 in the first minute', unit: 'ms' }] : []),
+      ...(measuresYoung ? [{ name: 'update p50 before aging', unit: 'ms' }] : []),
       ...latencyRows.map((row) => ({ name: row.name, unit: 'ms' })),
       { name: 'worst latency', unit: 'ms' },
       { name: `seconds above ${stallMs} ms`, unit: 'count' },
@@ -107,7 +107,7 @@ export function loadStep(scenario: Scenario): Step<Setup> {
       await using cluster = await startTlsCluster(setup, { mutual: true, delays, sharedFlags })
       const send = await prepareTraffic(setup, cluster, objects)
       const pace = { updatesPerSecond, warmUpMs: warmUpMs(time), measureMs: seconds * 1000 }
-      const young = firstMinute && (await send({ ...pace, measureMs: pace.measureMs / 4 }))
+      const young = measuresYoung && (await send({ ...pace, measureMs: pace.measureMs / 4 }))
       if (agingWrites > 0) {
         const agingMs = (1000 * agingWrites) / agingUpdatesPerSecond
         await send({ updatesPerSecond: agingUpdatesPerSecond, warmUpMs: agingMs, measureMs: 0 })

@@ -130,6 +130,8 @@ function restoreStep(keys: string): Step<DataSet> {
       { name: `first start from a snapshot of ${keys} keys`, unit: 'ms' },
     ],
     async measure(data) {
+      // The memory of an earlier snapshot would hide the growth.
+      await data.restart()
       const { subject, pid } = data
       await using folder = await temporaryFolder('bench')
       const file = join(folder.path, 'snapshot')

@@ -130,6 +130,7 @@ const requestStep: Step<Setup> = {
       await caughtUp(members.clientOf(members.running[0]))
       const before = s3.requests()
       const tookMs = await durationMs(work)
+      await caughtUp(members.clientOf(members.running[0]))
       return { figure: ((s3.requests() - before) * 1000) / tookMs }
     }
     const idle = () => pause(measureSeconds * 1000)
@@ -179,7 +180,7 @@ function restoreStep(sizes: readonly [number, number]): Step<Setup> {
             )
           await caughtUp(client)
           const revision = await archivedThrough(server.endpoint)
-          const [, peak] = await measureRestore(subject.program, folder, revision)
+          const [, peak] = await measureRestore(subject, folder, revision)
           await removeRestored(join(folder, `at-${revision}`), size)
           peaks.push(peak)
         }
