@@ -139,24 +139,34 @@ export class RecordOracle {
     for (const group of groups) {
       const [name] = group.names
       for (const topic of await this.#describe(name)) {
-        const key = Buffer.from(`__consumers/${topic.name}/reader`)
-        const found = await this.site.attempt(this.site.store(name)?.range({ key }), requestMs)
-        if (found === undefined) continue
-        const stored = JSON.parse(`${found.kvs[0]?.value ?? '{}'}`)
         const { topicId } = topic
-        const offsets = stored.topicId === topicId ? stored.offsets : {}
+        const found = await this.#readOffsets(name, { topic: topic.name, topicId })
+        if (found === undefined) continue
+        const { key, offsets, revision } = found
         for (const { partition, isOffline } of topic.partitions) {
           const place = { topic: topic.name, topicId, partition }
           if (!isOffline)
             offsets[partition] = await this.#visit(group, place, offsets[partition] ?? 0)
         }
         const value = Buffer.from(JSON.stringify({ topicId, owner: 'reader', offsets }))
-        const compare = [wire.isAtRevision(key, found.kvs[0]?.modRevision ?? 0)]
+        const compare = [wire.isAtRevision(key, revision)]
         const commit = { compare, success: [wire.putOp({ key, value })] }
         await this.site.attempt(this.site.store(name)?.txn(commit), requestMs)
       }
     }
     await this.#noteHoldings()
+  }
+
+  async #readOffsets(
+    name: string,
+    { topic, topicId }: Pick<wire.ReadRequest, 'topic' | 'topicId'>,
+  ) {
+    const key = Buffer.from(`__consumers/${topic}/reader`)
+    const found = await this.site.attempt(this.site.store(name)?.range({ key }), requestMs)
+    if (found === undefined) return undefined
+    const stored = JSON.parse(`${found.kvs[0]?.value ?? '{}'}`)
+    const offsets = stored.topicId === topicId ? stored.offsets : {}
+    return { key, offsets, revision: found.kvs[0]?.modRevision ?? 0 }
   }
 
   async #noteHoldings(): Promise<void> {
@@ -215,11 +225,14 @@ export class RecordOracle {
     await this.#judge(group, place, new Map(own), served)
     const isRewound =
       this.#accepted.has(place) || own.some(([record]) => this.#retracted.has(record))
-    const skipped = [...served].filter(
-      ([record, at]) => at < committed && !this.#consumed.has(record),
-    )
-    if (!isRewound && (skipped.length > 0 || committed > offset))
-      this.report(13, 'a consumer skips records', `${place} is committed up to ${committed}`)
+    const skips = (from = 0) =>
+      from > offset || [...served].some(([record, at]) => at < from && !this.#consumed.has(record))
+    if (!isRewound && skips(committed)) {
+      // The partition may have resumed after the offset was read.
+      const stored = (await this.#readOffsets(name, partition))?.offsets[partition.partition]
+      if (skips(stored))
+        this.report(13, 'a consumer skips records', `${place} is committed up to ${stored}`)
+    }
     for (const record of served.keys()) this.#consumed.add(record)
 
     const record = `r${this.appends.size}`
