@@ -44,6 +44,8 @@ test('a closing leader transfers leadership and restarts from its data', async (
       electionTimeoutMs: longElectionTimeoutMs,
     })
   const servers = await Promise.all(names.map(start))
+  // After a split vote, a start stops waiting for a leader before this election timeout ends.
+  await waitFor('a leader', () => servers.every(({ store }) => store.getRaftStatus().leaderId))
   const leader = servers.find(({ store }) => store.getRaftStatus().state === 'leader')
   const others = servers.filter((server) => server !== leader)
   const [other] = others

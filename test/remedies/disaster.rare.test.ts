@@ -73,7 +73,8 @@ test('a cluster from init survives the loss of its quorum, and then of all volum
   await statusWith(/ follower .* follower .*no problems/s)
   await expectEveryKey('a', 'b', 'c')
   await write('second')
-  await statusWith(new RegExp(`up to date, revision ${keys.length + 1}\\b`))
+  // The recovery has raised the revision.
+  await statusWith(new RegExp(`up to date, revision ${1e9 + keys.length + 1}\\b`))
 
   await crash('a', 'b', 'c')
   await run('rm -r a/data b/data c')

@@ -123,8 +123,8 @@ test.concurrent.each(titled)('%s', async (_title, each) => {
 /** Starts a member and returns its errors. Whatever it serves must be complete. */
 async function errorsOf(engine: EngineName, dataDirectory: string, wanted: Contents) {
   const started = await startMember({ engine, dataDirectory }).catch(messageOf)
-  // The last line of the output is the reason for the exit.
-  if (typeof started === 'string') return started.trimEnd().split('\n').slice(-1)
+  // These lines are the reason for the exit, and its remedy.
+  if (typeof started === 'string') return [started.match(/^metastore: .*/gm).join('\n')]
   await using member = started
   using client = new FixtureClient(member.endpoint)
   const errors: string[] = []
