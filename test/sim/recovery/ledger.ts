@@ -77,6 +77,8 @@ export class Ledger {
   readonly disks = new Map<string, DiskRecord>()
   readonly eras: Era[] = []
   readonly givenUp = new Set<string>()
+  /** The writes that each machine served last, even if it has lost its disk since. */
+  readonly lastServed = new Map<string, readonly string[]>()
   /** The writes that a voter had served before it returned on an older disk. */
   readonly retracted = new Set<string>()
   /** When a prepared member was last running, and so may have begun a recovery. */

@@ -58,6 +58,7 @@ export class Oracle {
       for (const { names, keys, era } of this.groups) {
         for (const name of names) {
           const id = site.store(name)?.getRaftStatus().nodeId
+          this.ledger.lastServed.set(name, keys)
           this.ledger.disks.set(name, { keys, era, id, voters: await site.voters(name) })
         }
       }

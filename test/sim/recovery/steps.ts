@@ -66,7 +66,7 @@ export const steps: Record<string, Step> = {
     const { disk, record } = images.get(name)
     site.machine(name).kill()
     site.machine(name).disk = site.copyOf(disk)
-    for (const key of oracle.ledger.disks.get(name).keys)
+    for (const key of oracle.ledger.lastServed.get(name) ?? [])
       if (!record.keys.includes(key)) oracle.ledger.retracted.add(key)
     oracle.records.revert(name)
     oracle.ledger.disks.set(name, { ...record, isOld: true, offered: undefined })
