@@ -14,6 +14,7 @@ const addedFields: Record<string, readonly string[]> = {
   BrokerRequest: [
     'acceptLoss',
     'admission',
+    'archive',
     'copies',
     'exportRecords',
     'impairments',

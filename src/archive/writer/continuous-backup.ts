@@ -126,6 +126,11 @@ export class ContinuousBackup implements BaseArchive {
     })
   }
 
+  /** Undefined before the start, or if the backup omits records. */
+  get records(): Pick<RecordWriter, 'flush'> | undefined {
+    return this.#records
+  }
+
   status(): ArchiveStatus {
     const keys = this.#writer.status()
     const records = this.#records

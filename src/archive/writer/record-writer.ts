@@ -46,8 +46,12 @@ export class RecordWriter {
   gaps = 0
   readonly #options: RecordWriterOptions
   readonly #closing = new CancelSource()
-  /** Ends the waits, but not the last round. */
+  /** Makes the next round the last. */
   readonly #draining = new CancelSource()
+  /** Ends the waits before the next round. */
+  #wake = new CancelSource()
+  /** Settles once the next round is over, if anyone waits for that. */
+  #flush: { readonly done: Promise<void>; readonly finish: () => void } | undefined
   readonly #calls: TargetCalls
   readonly #warnings: RateLimitedLogger
   readonly #job: Job
@@ -101,10 +105,23 @@ export class RecordWriter {
       : Math.max(1, Math.round(clock.nowMs() - this.#behindMs))
   }
 
+  /** Starts a round without waiting for the interval. Stays pending if that fails, so callers need a deadline. */
+  async flush(): Promise<void> {
+    if (!this.#options.isWriter()) return
+    let finish = () => {}
+    const done = new Promise<void>((resolve) => {
+      finish = resolve
+    })
+    this.#flush ??= { done, finish }
+    this.#wake.abort(new MetastoreError('request-canceled'))
+    return this.#flush.done
+  }
+
   /** Archives the remaining records, for a bounded time. Idempotent. */
   async close(drainMs: number): Promise<void> {
     const stopped = new MetastoreError('server-stopped')
     this.#draining.abort(stopped)
+    this.#wake.abort(stopped)
     const deadline = { clock: this.#options.clock, timeoutMs: drainMs }
     await withDeadline(deadline, (signal) => abortable(this.#job.close(), signal)).catch(() => {})
     this.#closing.abort(stopped)
@@ -123,13 +140,13 @@ export class RecordWriter {
       if (this.#runs === undefined && feed.partitions().length === 0) return
       if (this.lagMs === 0) {
         const hasChanged = await feed
-          .awaitChange(this.#ends(feed.partitions()), this.#draining)
+          .awaitChange(this.#ends(feed.partitions()), this.#wake)
           .catch(() => !this.#draining.aborted)
         if (hasChanged) this.#behindMs ??= clock.nowMs()
       }
-      const isBehind = this.lagMs > 0
+      const isBehind = this.lagMs > 0 || this.#flush !== undefined
       if (isBehind)
-        await pause(clock, Math.max(0, this.#roundMs + intervalMs - clock.nowMs()), this.#draining)
+        await pause(clock, Math.max(0, this.#roundMs + intervalMs - clock.nowMs()), this.#wake)
       isLast = this.#draining.aborted
       const runs = await this.#attach(isBehind)
       if (runs === undefined) return
@@ -138,8 +155,12 @@ export class RecordWriter {
         await runs.beginRun()
         this.#runMs = clock.nowMs()
       }
-      if (isBehind) await this.#archive(feed, runs)
+      const flush = this.#flush
+      this.#flush = undefined
+      if (!this.#draining.aborted) this.#wake = new CancelSource()
+      if (isBehind || flush) await this.#archive(feed, runs)
       else if (feed.partitions().length === 0) this.#behindMs = undefined
+      flush?.finish()
       this.#failuresInRow = 0
     }
   }

@@ -72,6 +72,7 @@ export class Backups {
     this.#key.start(this.#closing.signal)
     if (this.#continuous === undefined) return
     this.#continuous.start()
+    topics.archive = this.#continuous.records
     // Closing does not wait for these, because a call to a hung file system cannot be canceled.
     keepTimelineCurrent(this.#data, this.#target, this.#continuous, this.#closing.signal)
     this.ahead?.start()

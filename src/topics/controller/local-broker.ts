@@ -33,6 +33,7 @@ import { Coordinator } from './recovery/coordinator.js'
 import { HeldPartitions } from './recovery/held-partitions.js'
 import type { RecoverySources } from './recovery/sources.js'
 import { startCleaner } from './retention.js'
+import { ArchiveFlush, type RecordArchive } from './routing/archive-flush.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
 import { needsConfirmation, readAsLeader } from './routing/leader-reads.js'
 import { indexesOf, waitAsLeader } from './routing/record-waits.js'
@@ -49,6 +50,7 @@ export interface LocalBrokerOptions extends BrokerContext {
   readonly sources: RecoverySources
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
+  readonly archive: () => RecordArchive | undefined
 }
 
 /** Leaves a tenth of the transport's request slots for short polls. */
@@ -65,6 +67,7 @@ export class LocalBroker {
   readonly stranded: StrandedPartitions
   readonly held: HeldPartitions
   readonly coordinator: Coordinator
+  readonly archiveFlush: ArchiveFlush
   readonly #context: BrokerContext
   readonly #network: BrokerNetwork
   readonly #calls: BrokerCalls
@@ -92,6 +95,7 @@ export class LocalBroker {
       settled: (revision, signal) => this.reconciler.compared(revision, signal),
     })
     this.held = held
+    this.archiveFlush = new ArchiveFlush({ ...options, metadata, reaches, ask })
     const isHeld = (id: bigint) => held.has(id)
     this.stranded = new StrandedPartitions({ ...options, metadata, isHeld })
     this.health = new HealthMonitor({
@@ -281,6 +285,7 @@ export class LocalBroker {
       return CopiesResponse.encode({ copies: await this.held.describe(request.copies, signal) })
     if (targetId !== undefined) await groups.transferLeadership(groupId, targetId, { signal })
     else if (request.resume !== undefined) await this.held.resume(request.resume, signal)
+    else if (request.archive !== undefined) await this.archiveFlush.here(request.archive, signal)
     else if (request.acceptLoss !== undefined) {
       await acceptLocalLoss(this.#context, groupId, () => this.stranded.acceptLoss(groupId, signal))
     } else if (started !== undefined) {

@@ -118,6 +118,7 @@ export class TopicChanges {
       ...options,
       linearizable: true,
     })
+    await this.#parts.broker.archiveFlush.before(found.stored, options.signal)
     const response = await this.#delete(found.stored, brokersOf(found), options)
     return response ?? this.delete(request, options)
   }

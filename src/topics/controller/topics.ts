@@ -41,6 +41,7 @@ import { Resizer } from './placement/resizer.js'
 import { describeQuorum } from './quorum.js'
 import type { RecoverySources } from './recovery/sources.js'
 import { AppendOrder, type OrderOptions } from './routing/append-order.js'
+import type { RecordArchive } from './routing/archive-flush.js'
 import { BackupFeed } from './routing/backup-feed.js'
 import { PartitionCalls } from './routing/partition-calls.js'
 import { indexesOf } from './routing/record-waits.js'
@@ -87,6 +88,8 @@ export class Topics {
   readonly catalog: Catalog
   /** Undefined until topics are in use. */
   feed: BackupFeed | undefined
+  /** Set by a continuous backup that includes records. */
+  archive: RecordArchive | undefined
   readonly delete = this.#change((changes) => changes.delete)
   readonly createPartitions = this.#change((changes) => changes.createPartitions)
   readonly alterConfig = this.#change((changes) => changes.alterConfig)
@@ -324,6 +327,7 @@ export class Topics {
       groups,
       network,
       sources,
+      archive: () => this.archive,
       capacity,
       counts,
       clock,

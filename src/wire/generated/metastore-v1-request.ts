@@ -946,6 +946,7 @@ export interface BrokerRequest {
   wait?: WaitRequest | undefined
   copies?: CopiesRequest | undefined
   resume?: ResumeRequest | undefined
+  archive?: TopicAt | undefined
   groupId: bigint
   roomBytes: number
   admission?: Admission | undefined
@@ -970,6 +971,7 @@ export const BrokerRequest: BrokerRequestCodec = {
     wait: init.wait,
     copies: init.copies,
     resume: init.resume,
+    archive: init.archive,
     groupId: init.groupId ?? 0n,
     roomBytes: init.roomBytes ?? 0,
     admission: init.admission,
@@ -998,6 +1000,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
   let wait: WaitRequest | undefined
   let copies: CopiesRequest | undefined
   let resume: ResumeRequest | undefined
+  let archive: TopicAt | undefined
   let groupId = 0n
   let roomBytes = 0
   let admission: Admission | undefined
@@ -1020,6 +1023,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1038,6 +1042,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1054,6 +1059,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         break
       case 34: {
         const outer = reader.enter()
@@ -1070,6 +1076,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1088,6 +1095,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1106,6 +1114,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1124,6 +1133,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1142,6 +1152,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1160,6 +1171,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         wait = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1178,6 +1190,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         acceptLoss = undefined
         copies = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1196,6 +1209,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         acceptLoss = undefined
         wait = undefined
         resume = undefined
+        archive = undefined
         reader.leave(outer)
         break
       }
@@ -1214,6 +1228,26 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
         acceptLoss = undefined
         wait = undefined
         copies = undefined
+        archive = undefined
+        reader.leave(outer)
+        break
+      }
+      case 218: {
+        const outer = reader.enter()
+        reader.once(archive)
+        archive = readTopicAt(reader)
+        append = undefined
+        read = undefined
+        targetId = undefined
+        started = undefined
+        stopped = undefined
+        quorum = undefined
+        exportRecords = undefined
+        impairments = undefined
+        acceptLoss = undefined
+        wait = undefined
+        copies = undefined
+        resume = undefined
         reader.leave(outer)
         break
       }
@@ -1250,6 +1284,7 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
     wait,
     copies,
     resume,
+    archive,
     groupId,
     roomBytes,
     admission,
@@ -1258,6 +1293,11 @@ function readBrokerRequest(reader: Reader): BrokerRequest {
 }
 
 function writeBrokerRequest(message: BrokerRequest, writer: Writer): void {
+  if (message.archive !== undefined) {
+    const mark = writer.mark()
+    writeTopicAt(message.archive, writer)
+    writer.message(218, mark)
+  }
   if (message.resume !== undefined) {
     const mark = writer.mark()
     writeResumeRequest(message.resume, writer)

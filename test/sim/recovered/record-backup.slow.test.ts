@@ -123,6 +123,18 @@ test('going back in time brings a deleted topic back, with the records up to tha
   await site.expectRecords('first')
 })
 
+test('a deletion first archives the newest records', async () => {
+  const flags = ['--backup-segment-interval=30s']
+  const site = await archived([], { names: 'abc', flags })
+  await site.cluster.advance(60_000)
+  await archive(site, 'first', 'second')
+  expect(filesWith(site, 'second')).toEqual([])
+  const startMs = site.cluster.clock.nowMs()
+  await site.delete()
+  expect(site.cluster.clock.nowMs() - startMs).toBeLessThan(1000)
+  expect(filesWith(site, 'second')).toHaveLength(1)
+})
+
 test('a new writer continues where the last one stopped, and idle topics add no files', async () => {
   const site = await archived(['first'])
   await site.append('second')
@@ -361,5 +373,8 @@ test('a topic that is replaced during an outage is reported, as are the expired 
   expect(await site.problems()).toContain('backup-gap')
   expect(site.cluster.logs('a').map(({ message }) => message)).toContainEqual(
     expect.stringContaining('a topic was deleted while'),
+  )
+  expect(site.cluster.logs('a').map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('may not be in the backup'),
   )
 })
