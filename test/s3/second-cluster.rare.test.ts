@@ -39,8 +39,10 @@ async function secondCluster(name: string, url?: string) {
       const { code, output } = await runRecover(folders.path(name), '--yes', ...flags)
       expect([code, output]).toEqual([0, expect.stringContaining('is ready to start')])
     },
-    async expectSelfRestoring() {
+    /** @param absent are the members of its source, which a smaller cluster must remove to pass the check */
+    async expectSelfRestoring(absent: readonly string[] = []) {
       const member = await start()
+      for (const each of absent) await shows(`member remove ${each}`, 'Removed')
       await shows(`put own written-by-${name}`, 'OK')
       await shows(`export own --from ${url}`, `written-by-${name}`)
       await member.kill()
@@ -77,7 +79,7 @@ test('a rehearsal, a clone and a new cluster leave every cluster able to restore
   const clone = await secondCluster('u', newS3Url())
   cpSync(path('a/data'), clone.folders.path('u/data'), { recursive: true })
   await clone.recover('--from', 'local')
-  await clone.expectSelfRestoring()
+  await clone.expectSelfRestoring(names)
 
   const rebuilt = await secondCluster('v', newS3Url())
   await rebuilt.recover(...source)
