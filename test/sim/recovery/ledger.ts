@@ -35,6 +35,8 @@ export interface Write {
 export interface DiskRecord {
   /** The acknowledged writes that its member last served. */
   readonly keys: readonly string[]
+  /** The writes that its member held when it last ran without serving. */
+  unserved?: readonly string[]
   era?: Era
   readonly id?: bigint
   readonly voters?: readonly bigint[]
@@ -160,9 +162,10 @@ export class Ledger {
       )?.atMs
     const isKnown = from === 'local' ? !disk.isWaived : hadBackup
     if (isDone && isKnown) disk.prepared.promised = source
+    const unserved = (each: string) => (each !== name && this.disks.get(each).unserved) || []
     const seen = site.names
       .filter((each) => each === name || (site.reaches(name, each) && site.machine(each).process))
-      .flatMap((each) => this.disks.get(each).keys)
+      .flatMap((each) => [...this.disks.get(each).keys, ...unserved(each)])
     const shown = to ? this.writes.keys() : [...seen, ...this.#everOffered, ...site.backup.everHeld]
     for (const key of shown) if (!isKnown || !source.includes(key)) this.givenUp.add(key)
   }

@@ -120,6 +120,7 @@ export class Oracle {
     for (const name of site.names) {
       const { process, failure } = site.machine(name)
       if (views.has(name) || !(process || failure)) continue
+      disks.get(name).unserved = await site.storedKeys(name)
       const advice = site.adviceOf(name).replaceAll('\n', ' ')
       const { state, nodeId } = site.store(name)?.getRaftStatus() ?? {}
       const voters = await site.voters(name)

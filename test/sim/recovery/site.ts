@@ -15,7 +15,7 @@ import {
   type SimulatedMachine,
 } from '../world/machine.js'
 import { MachineDisk } from '../world/machine-disk.js'
-import { Backup, keyFile } from './backup.js'
+import { Backup, keyFile, writtenRange } from './backup.js'
 
 /** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, and topics. */
 export const features = ['backup', 'keys', 'auto', 'wal', 'users', 'topics'] as const
@@ -86,6 +86,14 @@ export class Site {
       ?.members()
       .catch(() => undefined)
     return (await Promise.race([listed, setImmediate()])) ?? []
+  }
+
+  /** What a running member holds, even without a quorum. Takes no simulated time either. */
+  async storedKeys(name: string): Promise<string[]> {
+    const read = this.store(name)
+      ?.range({ ...writtenRange, serializable: true, keysOnly: true })
+      .catch(() => undefined)
+    return (await Promise.race([read, setImmediate()]))?.kvs.map(({ key }) => String(key)) ?? []
   }
 
   async voters(name: string): Promise<bigint[]> {
