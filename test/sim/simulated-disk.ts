@@ -114,9 +114,13 @@ export class SimulatedDisk implements FileSystem {
   /** As in a journal, the move is atomic and follows all earlier changes to the names involved. */
   private move(from: string, to: string): void {
     if (this.seen.get(dirname(to)) !== 'directory') throw failed('ENOENT', to)
-    if (this.seen.get(to) === 'directory') throw failed('ENOTEMPTY', to)
-    this.persist(
-      (directory) => isWithin(directory, from) || [from, to].some((at) => isWithin(at, directory)),
+    // As in POSIX, a directory can replace an empty one.
+    if (this.seen.get(to) === 'directory') {
+      if (this.seen.get(from) !== 'directory') throw failed('EISDIR', to)
+      if ([...this.seen.keys()].some((path) => dirname(path) === to)) throw failed('ENOTEMPTY', to)
+    }
+    this.persist((directory) =>
+      [from, to].some((at) => isWithin(directory, at) || isWithin(at, directory)),
     )
     for (const names of [this.seen, this.stored]) {
       for (const [path, node] of [...names]) {
