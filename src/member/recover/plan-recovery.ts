@@ -260,7 +260,12 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   const { name, peerUrls, clusterId, histories, isRunning, reason, next } = cluster
   const join = { action: 'join', peerUrls, clusterId, isRunning, reason, next } as const
   if (local.kind !== 'data') return { ...join, givesUp: damageLosses(facts) }
-  const own = local.history
+  // A cluster that still lists a removed member has returned on old disks. It may have overwritten
+  // acknowledged writes, so none of the local ones can be dismissed as uncommitted.
+  const hasReverted =
+    local.isRemoved &&
+    cluster.live?.every(({ members }) => members.some(({ id }) => id === local.memberId))
+  const own = hasReverted ? { ...local.history, committed: undefined } : local.history
   const hasWrites = histories.some((each) => hasWritesOf(each, own))
   const records = cluster.live ? joinLosses(facts, cluster.live, hasWrites) : []
   const givesUp = [...(hasWrites ? [] : [writesOf('the local data', own)]), ...records]
