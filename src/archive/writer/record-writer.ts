@@ -23,6 +23,8 @@ const maxRetryMs = 10_000
 /** Retention deletes whole runs. */
 const maxRunMs = 3_600_000
 
+type GroupIds = ReadonlySet<bigint>
+
 export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'> {
   readonly target: Target
   readonly clock: Clock
@@ -50,14 +52,16 @@ export class RecordWriter {
   readonly #draining = new CancelSource()
   /** Ends the waits before the next round. */
   #wake = new CancelSource()
-  /** Settles once the next round is over, if anyone waits for that. */
-  #flush: { readonly done: Promise<void>; readonly finish: () => void } | undefined
+  /** The callers of {@link flush} that wait for the next round. */
+  #flush:
+    | { readonly done: Promise<GroupIds>; readonly finish: (saved: GroupIds) => void }
+    | undefined
   readonly #calls: TargetCalls
   readonly #warnings: RateLimitedLogger
   readonly #job: Job
   #runs: RecordRuns | undefined
   /** The partitions in this writer's last round. */
-  #known: ReadonlySet<bigint> | undefined
+  #known: GroupIds | undefined
   /** No record that is missing from the archive is older. */
   #behindMs: number | undefined
   #roundMs = Number.NEGATIVE_INFINITY
@@ -105,11 +109,14 @@ export class RecordWriter {
       : Math.max(1, Math.round(clock.nowMs() - this.#behindMs))
   }
 
-  /** Starts a round without waiting for the interval. Stays pending if that fails, so callers need a deadline. */
-  async flush(): Promise<void> {
-    if (!this.#options.isWriter()) return
-    let finish = () => {}
-    const done = new Promise<void>((resolve) => {
+  /**
+   * Starts a round without waiting for the interval, and returns the partitions that it completed.
+   * Stays pending if the round fails, so callers need a deadline.
+   */
+  async flush(): Promise<GroupIds> {
+    if (!this.#options.isWriter()) return new Set()
+    let finish: (saved: GroupIds) => void = () => {}
+    const done = new Promise<GroupIds>((resolve) => {
       finish = resolve
     })
     this.#flush ??= { done, finish }
@@ -136,7 +143,6 @@ export class RecordWriter {
         this.#runs = this.#known = this.#behindMs = undefined
         return
       }
-      this.#noteDeletions(feed)
       if (this.#runs === undefined && feed.partitions().length === 0) return
       if (this.lagMs === 0) {
         const hasChanged = await feed
@@ -158,9 +164,10 @@ export class RecordWriter {
       const flush = this.#flush
       this.#flush = undefined
       if (!this.#draining.aborted) this.#wake = new CancelSource()
-      if (isBehind || flush) await this.#archive(feed, runs)
-      else if (feed.partitions().length === 0) this.#behindMs = undefined
-      flush?.finish()
+      if (isBehind || flush) {
+        const saved = await this.#archive(feed, runs)
+        flush?.finish(saved)
+      } else if (feed.partitions().length === 0) this.#behindMs = undefined
       this.#failuresInRow = 0
     }
   }
@@ -187,8 +194,8 @@ export class RecordWriter {
     return this.#runs
   }
 
-  /** Gives every changed partition a page in turn, so that a long backlog delays no other. */
-  async #archive(feed: RecordFeed, runs: RecordRuns): Promise<void> {
+  /** Gives every changed partition a page in turn, so that a long backlog delays no other. Returns those that are complete. */
+  async #archive(feed: RecordFeed, runs: RecordRuns): Promise<GroupIds> {
     const { clock, intervalMs, origin } = this.#options
     const startMs = clock.nowMs()
     this.#roundMs = startMs
@@ -202,7 +209,7 @@ export class RecordWriter {
       ...each,
       pages: feed.pages(each.groupId, runs.cursors.get(each.groupId), this.#closing),
     }))
-    let isWhole = online.length === all.length
+    const saved = new Set(online.map(({ groupId }) => groupId))
     const endMs = clock.nowMs() + intervalMs
     for (let turns = 0; queue.length > 0 && origin(); turns += parallelReads) {
       if (turns >= due.length && clock.nowMs() >= endMs) break
@@ -217,8 +224,8 @@ export class RecordWriter {
         return { each, page: next?.value }
       })
       for (const { each, page } of await Promise.all(reading)) {
-        isWhole &&= page !== undefined
-        if (page)
+        if (page === undefined) saved.delete(each.groupId)
+        else
           this.#noteGap(
             each,
             await runs.add(each.groupId, page, this.#known?.has(each.groupId) === false),
@@ -230,26 +237,13 @@ export class RecordWriter {
     await runs.flush()
     this.#known = ids
     if (due.length > 0) this.#unmergedMs ??= runs.open?.startMs
-    if (!isWhole || queue.length > 0) return
+    for (const { groupId } of queue) saved.delete(groupId)
+    if (saved.size < all.length) return saved
     // Records that arrived during the round are as old as its start, at most.
     this.#behindMs = startMs
     const ends = this.#ends(feed.partitions())
     if ((await feed.findChanged(ends, this.#closing)).length === 0) this.#behindMs = undefined
-  }
-
-  #noteDeletions(feed: RecordFeed): void {
-    const { clock, intervalMs } = this.#options
-    const lagMs = Math.round(clock.nowMs() - (this.#behindMs ?? clock.nowMs()))
-    if (this.#known === undefined) return
-    const kept = feed
-      .partitions()
-      .flatMap(({ groupId }) => (this.#known?.has(groupId) ? groupId : []))
-    if (kept.length < this.#known.size && lagMs > 2 * intervalMs)
-      this.#warnings.warn(
-        'a topic was deleted while the backup was behind; its newest records may be missing there',
-        { lagMs },
-      )
-    this.#known = new Set(kept)
+    return saved
   }
 
   #noteGap({ name: partition }: FedPartition, records: number): void {

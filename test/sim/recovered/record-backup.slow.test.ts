@@ -133,6 +133,19 @@ test('a deletion first archives the newest records', async () => {
   await site.delete()
   expect(site.cluster.clock.nowMs() - startMs).toBeLessThan(1000)
   expect(filesWith(site, 'second')).toHaveLength(1)
+  expect(JSON.stringify(site.cluster.logs('a').map(({ message }) => message))).not.toContain(
+    'newest records',
+  )
+})
+
+test('a deletion warns if a partition cannot be archived first', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  site.cluster.kill('c')
+  await site.cluster.advance(settleMs)
+  await site.delete()
+  expect(JSON.stringify(site.cluster.logs('a').map(({ message }) => message))).toContain(
+    'newest records',
+  )
 })
 
 test('a new writer continues where the last one stopped, and idle topics add no files', async () => {
@@ -371,9 +384,6 @@ test('a topic that is replaced during an outage is reported, as are the expired 
   site.cluster.bucket.isUnreachable = () => false
   await site.cluster.advance(30_000)
   expect(await site.problems()).toContain('backup-gap')
-  expect(site.cluster.logs('a').map(({ message }) => message)).toContainEqual(
-    expect.stringContaining('a topic was deleted while'),
-  )
   expect(site.cluster.logs('a').map(({ message }) => message)).toContainEqual(
     expect.stringContaining('may not be in the backup'),
   )

@@ -1,14 +1,9 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { Job } from '../../../base/async/jobs.js'
 import { toHexId } from '../../../base/ids.js'
-import {
-  type BrokerRequest,
-  type ImpairedReplica,
-  ImpairmentsResponse,
-  Partition,
-  Topic,
-} from '../../../wire/index.js'
-import type { BrokerContext } from '../context.js'
+import type { BrokerRequest } from '../../../wire/index.js'
+import { type ImpairedReplica, ImpairmentsResponse, Partition, Topic } from '../../../wire/index.js'
+import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
 import type { StrandedPartitions } from '../placement/stranded-partitions.js'
@@ -30,15 +25,10 @@ const roundsPerScan = 10
 const maxExamples = 5
 
 export interface HealthMonitorOptions
-  extends Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'logger'> {
+  extends BrokerPeers,
+    Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'logger'> {
   readonly metadata: Metadata
   readonly stranded: Pick<StrandedPartitions, 'needsOperator' | 'survivorsOf'>
-  readonly reaches: (id: bigint) => boolean
-  readonly ask: (
-    id: bigint,
-    request: Partial<BrokerRequest>,
-    signal: CancelSignal,
-  ) => Promise<Buffer>
 }
 
 interface Report {

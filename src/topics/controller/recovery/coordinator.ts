@@ -3,15 +3,10 @@ import type { Job } from '../../../base/async/jobs.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { withDeadline } from '../../../base/time/clock.js'
-import {
-  type BrokerRequest,
-  CopiesResponse,
-  PartitionCopy,
-  type ResumeRequest,
-} from '../../../wire/index.js'
+import { CopiesResponse, PartitionCopy, type ResumeRequest } from '../../../wire/index.js'
 import { firstTermOf } from '../../partitions/recovery/rebuild-plan.js'
 import { logTopicError, startBrokerJob } from '../broker-jobs.js'
-import type { BrokerContext } from '../context.js'
+import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Hold } from '../metadata/lineage.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
@@ -34,17 +29,11 @@ const copyRetryMs = 10_000
 const maxAsked = 4096
 const backupName = 'the backup'
 
-interface CoordinatorOptions extends BrokerContext {
+interface CoordinatorOptions extends BrokerPeers, BrokerContext {
   readonly metadata: Metadata
   readonly sources: RecoverySources
   readonly held: HeldPartitions
   readonly stranded: Pick<StrandedPartitions, 'needsOperator'>
-  readonly reaches: (id: bigint) => boolean
-  readonly ask: (
-    id: bigint,
-    request: Partial<BrokerRequest>,
-    signal: CancelSignal,
-  ) => Promise<Buffer>
   readonly onSeeded: () => void
 }
 

@@ -1,27 +1,23 @@
 import { abortable, type CancelSignal } from '../../../base/async/cancel-signal.js'
-import type { BrokerRequest, TopicAt } from '../../../wire/index.js'
-import type { BrokerContext } from '../context.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { withDeadline } from '../../../base/time/clock.js'
+import type { TopicAt } from '../../../wire/index.js'
+import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import type { TopicMetadata } from '../metadata/metadata-schema.js'
-import { within } from '../within.js'
+import { groupIdOf } from '../metadata/metadata-schema.js'
 
 /** A deletion frees space, so it must go ahead while the backup is down. */
 const timeoutMs = 2000
 
 export interface RecordArchive {
-  /** Archives the committed records now, if this member is their writer. May never settle. */
-  flush(): Promise<void>
+  /** Archives the committed records now, and returns the partitions that are complete. May never settle. */
+  flush(): Promise<ReadonlySet<bigint>>
 }
 
-interface FlushOptions extends Pick<BrokerContext, 'store' | 'clock' | 'warnings'> {
+interface FlushOptions extends BrokerPeers, Pick<BrokerContext, 'store' | 'clock' | 'warnings'> {
   readonly archive: () => RecordArchive | undefined
   readonly metadata: Metadata
-  readonly reaches: (id: bigint) => boolean
-  readonly ask: (
-    id: bigint,
-    request: Partial<BrokerRequest>,
-    signal: CancelSignal,
-  ) => Promise<Buffer>
 }
 
 /** Archives a topic's newest records before its deletion, so that a restore to just before it has them. */
@@ -38,21 +34,24 @@ export class ArchiveFlush {
     if (archive() === undefined) return
     const request = { archive: { topicId: topic.id, revision: topic.modRevision } }
     const members = store.cluster.members.list().filter(({ id }) => reaches(id))
-    const isDone = await within(clock, timeoutMs, signal, async (limited) => {
-      await abortable(
-        Promise.allSettled(members.map(({ id }) => ask(id, request, limited))),
-        limited,
+    try {
+      await withDeadline({ clock, timeoutMs, signal }, (limited) =>
+        abortable(Promise.any(members.map(({ id }) => ask(id, request, limited))), limited),
       )
-    })
-    if (!isDone)
+    } catch (error) {
+      if (signal?.aborted) throw error
       warnings.warn('deleting a topic whose newest records may not be in the backup', {
         topic: topic.name,
       })
+    }
   }
 
-  async here({ revision }: TopicAt, signal: CancelSignal): Promise<void> {
+  async here({ topicId, revision }: TopicAt, signal: CancelSignal): Promise<void> {
     const { archive, metadata } = this.#options
     await metadata.until(() => metadata.revision >= revision, signal)
-    await abortable(Promise.resolve(archive()?.flush()), signal)
+    const saved = await abortable(Promise.resolve(archive()?.flush()), signal)
+    const partitions = metadata.topicWithId(topicId)?.partitions ?? []
+    if (partitions.some((_, each) => !saved?.has(groupIdOf(topicId, each))))
+      throw new MetastoreError('backup-failed', 'this member has not archived the whole topic')
   }
 }
