@@ -229,7 +229,8 @@ export class RecordOracle {
       from > offset || [...served].some(([record, at]) => at < from && !this.#consumed.has(record))
     if (!isRewound && skips(committed)) {
       // The partition may have resumed after the offset was read.
-      const stored = (await this.#readOffsets(name, partition))?.offsets[partition.partition]
+      const again = await this.#readOffsets(name, partition)
+      const stored = again ? again.offsets[partition.partition] : committed
       if (skips(stored))
         this.report(13, 'a consumer skips records', `${place} is committed up to ${stored}`)
     }
