@@ -38,7 +38,13 @@ export function timelinesOf(clusterId: bigint, bootstrap: BootstrapRecord | unde
 export async function describeLineages(store: ReplicatedStore): Promise<PeerLineages> {
   const partitions = [...(await readStandings(store))].map(([groupId, { lineage }]) => ({
     groupId,
-    lineage: lineage ? encodeLineage({ epochs: lineage.epochs }) : Buffer.alloc(0),
+    // A hold's brokers would only enlarge the response.
+    lineage: lineage
+      ? encodeLineage({
+          ...lineage,
+          hold: lineage.hold && { ...lineage.hold, replicas: [], hosts: [] },
+        })
+      : Buffer.alloc(0),
   }))
   return { partitions }
 }

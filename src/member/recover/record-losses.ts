@@ -2,7 +2,13 @@
 
 import type { History } from '../../archive/format/index.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
-import { epochsOf, partitionOf, sharedOffset, topicIdOf } from '../../topics/controller/index.js'
+import {
+  epochsAfterHold,
+  epochsOf,
+  partitionOf,
+  sharedOffset,
+  topicIdOf,
+} from '../../topics/controller/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
 import { copiesOf } from './copies.js'
 import type { LocalReplica, RecoveryFacts, RunningPeer } from './facts.js'
@@ -24,7 +30,11 @@ export function joinLosses(
     if (peer?.lineages === undefined) return true
     // A cluster that has every local write has deleted the topic since.
     if (!peer.lineages.has(groupId)) return !hasWrites
-    const theirs = epochsOf(peer.lineages.get(groupId), peer.history?.origins[0] ?? '')
+    const lineage = peer.lineages.get(groupId)
+    const theirs = [
+      ...epochsOf(lineage, peer.history?.origins[0] ?? ''),
+      ...epochsAfterHold(lineage, standings.get(groupId)?.lineage),
+    ]
     const kept = sharedOffset(theirs, epochs, origins) ?? 0
     // A quorum vouches only for the epoch that it ended, and not for one that another recovery began.
     const at = theirs.findIndex((epoch) => sharedOffset([epoch], epochs, origins) === Infinity)

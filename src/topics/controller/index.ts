@@ -5,6 +5,7 @@ export {
   type Epoch,
   encodeLineage,
   epochIdOf,
+  epochsAfterHold,
   epochsOf,
   holdAt,
   type Lineage,

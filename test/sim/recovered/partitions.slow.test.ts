@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { put, read } from '../scenarios/requests.js'
 import { bucketUrl } from '../world/bucket.js'
+import { MachineDisk } from '../world/machine-disk.js'
 import { backupFlags, settleMs } from './site.js'
 import { TopicSite } from './topic-site.js'
 
@@ -122,4 +123,30 @@ test('the partitions of lost machines come from the last snapshot', async () => 
   for (const name of 'bc') site.cluster.wipeDisk(name)
   await site.bringBack('abc')
   await site.expectRecords('saved')
+})
+
+test('a second recovery from keys that still hold a partition keeps what was appended since', async () => {
+  const site = await TopicSite.open()
+  const { cluster } = site
+  await site.append('one')
+  const partition = await site.partitionOn('c')
+  site.killAll()
+  await site.bringBack('ab')
+  await site.expectVoters(['a', 'b'])
+  await cluster.advance(settleMs)
+  const image = cluster
+    .machine('a')
+    .disk.copyTo(new MachineDisk(cluster.clock, cluster.network.random))
+  await site.bringBack('c')
+  await site.append('two', [partition])
+  await cluster.advance(settleMs)
+  site.killAll()
+  cluster.machine('a').disk = image
+  await site.seed('a', 'local')
+  await site.serve('a')
+  const { givesUp } = await site.recover('c', { from: 'cluster', isDryRun: true })
+  expect(givesUp).toEqual([expect.stringMatching(/^the writes that only the local data has/)])
+  await site.join('c')
+  await cluster.converged()
+  expect(await site.read(partition)).toEqual(['one', 'two'])
 })

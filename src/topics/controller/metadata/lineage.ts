@@ -15,6 +15,8 @@ export interface Epoch {
   readonly term: number
   /** Whether a quorum has vouched that it began with every acknowledged record. */
   readonly isComplete?: boolean | undefined
+  /** The hold that it ended. */
+  readonly holdId?: number | undefined
 }
 
 /** Where a partition was when it last served. */
@@ -29,6 +31,8 @@ export interface Placement {
 }
 
 export interface Hold extends Placement {
+  /** The revision at which it began, and so absent from its first write. Later recoveries keep it. */
+  readonly id?: number | undefined
   /** The operator has given up the records that were appended after this time. */
   readonly untilMs?: number | undefined
   /** Whether a restore has already made a replica of the backup's records. */
@@ -64,10 +68,17 @@ const flag = v.optional(v.boolean())
 const schema = v.object({
   format: v.literal(currentFormat('partitionLineage')),
   epochs: v.array(
-    v.object({ id: v.string(), offset: v.number(), term: v.number(), isComplete: flag }),
+    v.object({
+      id: v.string(),
+      offset: v.number(),
+      term: v.number(),
+      isComplete: flag,
+      holdId: v.optional(v.number()),
+    }),
   ),
   hold: v.optional(
     v.object({
+      id: v.optional(v.number()),
       replicas: v.array(id),
       hosts: v.array(v.object({ id, name: v.string() })),
       term: v.number(),
@@ -132,6 +143,21 @@ export function sharedOffset(
     ...other.slice(names.indexOf(nameOf(shared)) + 1),
   ]
   return Math.min(...later.map(({ offset }) => offset))
+}
+
+/**
+ * The epochs with which `other` has continued from the hold that `lineage` still has. Adopting them
+ * loses nothing: no record has been appended here since, and they began with every record.
+ */
+export function epochsAfterHold(
+  lineage: Lineage | undefined,
+  other: Lineage | undefined,
+): readonly Epoch[] {
+  const { id, untilMs } = lineage?.hold ?? {}
+  if (id === undefined || untilMs !== undefined || other === undefined) return []
+  const at = other.epochs.findIndex((epoch) => epoch.id === lineage?.epochs.at(-1)?.id)
+  const later = at < 0 ? [] : other.epochs.slice(at + 1)
+  return later[0]?.holdId === id && later.every(({ isComplete }) => isComplete) ? later : []
 }
 
 /** How a backup names the current epoch. Its timeline already identifies the first one. */

@@ -42,7 +42,7 @@ export function standingsIn(metadata: Iterable<KeyValue>): Standings {
     for (const [partition, replicas] of topic.partitions.entries()) {
       const groupId = groupIdOf(topic.id, partition)
       const record = read(lineageKey(groupId), (found) => found)
-      const lineage = record && decodeLineage(record.value)
+      const lineage = record && lineageIn(record)
       const placement = lineage?.hold ?? {
         replicas,
         hosts: hostsOf(topic, partition).map((id) => ({
@@ -61,6 +61,11 @@ export function standingsIn(metadata: Iterable<KeyValue>): Standings {
     }
   }
   return standings
+}
+
+function lineageIn({ value, modRevision }: KeyValue): Lineage | undefined {
+  const lineage = decodeLineage(value)
+  return lineage?.hold ? { ...lineage, hold: { id: modRevision, ...lineage.hold } } : lineage
 }
 
 /** Reads what this member has applied. */

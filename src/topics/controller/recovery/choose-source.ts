@@ -4,7 +4,15 @@ import { isMajority } from '../../../base/majority.js'
 import type { PartitionCopy } from '../../../wire/index.js'
 import type { ReplicaCopy } from '../../partitions/index.js'
 import { historyOf, isBehind } from '../../partitions/recovery/rebuild-plan.js'
-import { type Epoch, epochsOf, type Placement, sharedOffset } from '../metadata/lineage.js'
+import {
+  type Epoch,
+  epochsAfterHold,
+  epochsOf,
+  holdAt,
+  type Lineage,
+  type Placement,
+  sharedOffset,
+} from '../metadata/lineage.js'
 import type { Standing } from '../metadata/standings.js'
 import type { StoppedDisk } from './sources.js'
 
@@ -61,6 +69,24 @@ export function judgeCopy(
   return ahead < 0 && term !== leaderlessTerm
     ? undefined
     : { offset, isWitness: copy.isIntact && term > leaderlessTerm }
+}
+
+/** Moves a hold to the latest epoch that has followed it on any of these disks, if one has. */
+export function advanceHold(
+  groupId: bigint,
+  { lineage }: Standing,
+  disks: readonly Pick<StoppedDisk, 'standings'>[],
+): Lineage | undefined {
+  const advanced = disks.flatMap(({ standings }) => {
+    const own = standings?.get(groupId)
+    const later = epochsAfterHold(lineage, own?.lineage)
+    if (!lineage || !own || later.length === 0) return []
+    return {
+      epochs: [...lineage.epochs, ...later],
+      hold: { ...lineage.hold, ...holdAt(own.placement) },
+    }
+  })
+  return advanced.sort((a, b) => b.epochs.length - a.epochs.length)[0]
 }
 
 function bestWitness<Copy extends PartitionCopy>(copies: readonly Copy[]): Copy | undefined {

@@ -89,9 +89,13 @@ export class HeldPartitions {
 
   describe({ groups, revision }: CopiesRequest, signal: CancelSignal): Promise<PartitionCopy[]> {
     const groupIds = groups.map(({ groupId }) => groupId)
-    return this.#inTurn(revision, signal, async (closing) =>
-      this.#copies.describe(await this.standingsOf(groupIds, closing), closing),
-    )
+    return this.#inTurn(revision, signal, async (closing) => {
+      const standings = await this.standingsOf(groupIds, closing)
+      const copies = await this.#copies.describe(standings, closing)
+      // This voids whatever the leader chooses from these copies.
+      await writeLineages(this.#options, this.#copies.advances(standings), closing)
+      return copies
+    })
   }
 
   /** @param saved reads the copies, if they are in the backup */
@@ -111,7 +115,11 @@ export class HeldPartitions {
       const changes = choices.flatMap(({ copy, term, isComplete }) => {
         const before = copy && standings.get(copy.groupId)
         if (!copy || !before?.lineage?.hold || before.modRevision > revision) return []
-        const epochs = [...before.lineage.epochs, { id, offset: copy.endOffset, term, isComplete }]
+        const holdId = before.lineage.hold.id
+        const epochs = [
+          ...before.lineage.epochs,
+          { id, offset: copy.endOffset, term, isComplete, holdId },
+        ]
         return { groupId: copy.groupId, copy, isComplete, before, lineage: { epochs } }
       })
       await this.#copies.install(

@@ -4,8 +4,10 @@ import { Broker, PartitionCopy } from '../../../wire/index.js'
 import type { RecordSource, ReplicaCopy } from '../../partitions/index.js'
 import { hasAllExpired } from '../../partitions/records/record-span.js'
 import type { BrokerContext } from '../context.js'
+import type { Lineage } from '../metadata/lineage.js'
 import type { Standing, Standings } from '../metadata/standings.js'
-import { judgeCopy, leaderlessTerm } from './choose-source.js'
+import { advanceHold, judgeCopy, leaderlessTerm } from './choose-source.js'
+import type { LineageChange } from './holds.js'
 import type { RecoverySources, StoppedDisk } from './sources.js'
 
 /** The copies on this machine: its own replicas, and those in data that was set aside. Calls must not overlap. */
@@ -13,7 +15,10 @@ export class LocalCopies {
   readonly #context: Pick<BrokerContext, 'memberId' | 'groups'>
   readonly #sources: RecoverySources
   /** Describing a copy reads all of it, so that happens once for each state of the partition. */
-  readonly #described = new Map<bigint, { state: string; copies: PartitionCopy[] }>()
+  readonly #described = new Map<
+    bigint,
+    { state: string; copies: PartitionCopy[]; advanced: Lineage | undefined }
+  >()
 
   constructor(context: Pick<BrokerContext, 'memberId' | 'groups'>, sources: RecoverySources) {
     this.#context = context
@@ -28,12 +33,21 @@ export class LocalCopies {
       let known = this.#described.get(groupId)
       if (known?.state !== state) {
         disks ??= await this.#sources.readDisks()
-        known = { state, copies: await this.#measure(groupId, standing, disks, signal) }
+        const copies = await this.#measure(groupId, standing, disks, signal)
+        known = { state, copies, advanced: advanceHold(groupId, standing, [...disks.values()]) }
         this.#described.set(groupId, known)
       }
       all.push(...known.copies)
     }
     return all
+  }
+
+  /** The partitions, of those just described, that this machine knows a later epoch of. */
+  advances(described: Standings): LineageChange[] {
+    return [...described].flatMap(([groupId, before]) => {
+      const lineage = this.#described.get(groupId)?.advanced
+      return lineage ? { groupId, before, lineage } : []
+    })
   }
 
   /** Makes copies this member's replicas. @param saved reads them, if they are in the backup */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { judgeCopy } from '../../../../src/topics/controller/recovery/choose-source.js'
+import { advanceHold, judgeCopy } from '../../../../src/topics/controller/recovery/choose-source.js'
 
 const hosts = [{ id: 1n, name: 'a' }]
 const standing = { topic: 'orders', placement: { hosts, term: 2, revision: 5 } }
@@ -30,4 +30,27 @@ test.each([
   ],
 ])('a copy does not count if %s', (_, now) => {
   expect(judge(now)).toBeUndefined()
+})
+
+const first = { id: 'x', offset: 0, term: 0 }
+const second = { id: 'y', offset: 4, term: 9, isComplete: true, holdId: 20 }
+
+/** Advances hold 20 with a disk that has these epochs. */
+function advance(epochs: object[], hold = {}) {
+  const disk = { standings: new Map([[9n, { ...standing, lineage: { epochs } }]]) }
+  const lineage = { epochs: [first], hold: { id: 20, hosts: [], ...hold } }
+  return advanceHold(9n, { lineage }, [disk])
+}
+
+test('a hold moves to the epoch that ended it, and to its brokers', () => {
+  expect(advance([first, second])).toMatchObject({ epochs: [first, second], hold: { hosts } })
+})
+
+test.each([
+  ['the epoch ended another hold', [first, { ...second, holdId: 21 }], {}],
+  ['the epoch may have begun with a loss', [first, { ...second, isComplete: false }], {}],
+  ['the lineages share no epoch', [second], {}],
+  ['the operator has chosen a moment', [first, second], { untilMs: 1 }],
+])('a hold stays if %s', (_, epochs, hold) => {
+  expect(advance(epochs, hold)).toBeUndefined()
 })
