@@ -31,7 +31,7 @@ async function mixedCheckout(released: string): Promise<string> {
     for (const name of names) cpSync(join(from, name), join(folder, name), { recursive: true })
   }
   copy(released, 'test', 'vitest.config.ts')
-  copy(projectRoot, 'src', 'proto', 'scripts', 'docs', 'package.json', 'tsconfig.json')
+  copy(projectRoot, 'src', 'proto', 'scripts', 'deploy', 'docs', 'package.json', 'tsconfig.json')
   await forwardMovedSources(projectRoot, commit, folder)
   copy(released, ...(fixtureSources[commit] ?? []))
   // `dist` comes last, because `npm start` would replace a build that is older than its source.
