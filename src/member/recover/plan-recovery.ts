@@ -108,9 +108,11 @@ export function rejectIfRunning(facts: RecoveryFacts): RecoveryPlan | undefined 
 /** The peers that serve, or will after an election. */
 export function liveMembers(facts: RecoveryFacts): RunningPeer[] {
   const running = runningPeers(facts)
-  // A seed keeps its member ID, but no longer votes in the cluster that it has replaced.
-  const alliesOf = ({ history }: RunningPeer) =>
-    running.filter((other) => !(history && isReplaced(history, other.history?.ancestry ?? [])))
+  // A member ID recurs in a new cluster at the same address, and in a seed that has replaced its cluster.
+  const alliesOf = ({ clusterId, history }: RunningPeer) =>
+    running
+      .filter((other) => other.clusterId === clusterId)
+      .filter((other) => !(history && isReplaced(history, other.history?.ancestry ?? [])))
   return running.filter((peer) => peer.isServing || hasQuorum(peer.members, alliesOf(peer)))
 }
 
