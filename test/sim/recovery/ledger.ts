@@ -8,6 +8,8 @@ export interface Era {
   readonly beganMs: number
   /** Undefined if empty members began it without an operator. */
   readonly recovery?: {
+    /** When its first member's process started. */
+    readonly launchedMs: number
     /** The writes that its first member could have found, by where they were. */
     readonly findable: ReadonlyMap<string, readonly string[]>
     /** The writes of the source that the operator named. */
@@ -114,10 +116,11 @@ export class Ledger {
     )
   }
 
-  /** Whether two recoveries began at once without a backup, so that not even the clock orders them. */
+  /** Whether two recoveries were starting at once without a backup, so that not even the clock orders them. */
   areSimultaneous(a: Era, b: Era): boolean {
     const isUnrecorded = [a, b].some(({ recovery }) => recovery?.published === undefined)
-    return !!a.recovery && !!b.recovery && isUnrecorded && Math.abs(a.beganMs - b.beganMs) < 200
+    const overlaps = (x: Era, y: Era) => !!x.recovery && x.recovery.launchedMs < y.beganMs
+    return isUnrecorded && overlaps(a, b) && overlaps(b, a)
   }
 
   noteStops(): void {
@@ -211,7 +214,15 @@ export class Ledger {
     const traceless = this.eras.filter((era) => era.isErased && !traced.includes(era))
     disk.era = {
       beganMs: nowMs,
-      recovery: { findable, promised, published, traceless, untilMs, sourceRevision },
+      recovery: {
+        launchedMs: site.launches.get(name).atMs,
+        findable,
+        promised,
+        published,
+        traceless,
+        untilMs,
+        sourceRevision,
+      },
     }
     disk.prepared = undefined
     this.eras.push(disk.era)
