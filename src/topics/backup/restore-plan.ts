@@ -32,7 +32,10 @@ interface InitialMember {
 /** How the restore goes into the partitions' lineages. */
 export interface Resumption {
   readonly spans:
-    | ReadonlyMap<bigint, { readonly endOffset: number; readonly term?: number }>
+    | ReadonlyMap<
+        bigint,
+        { readonly firstOffset: number; readonly endOffset: number; readonly term?: number }
+      >
     | undefined
   readonly epochId: string
   /** Names the first epoch. Undefined for a new cluster, in which no old copy counts. */
@@ -111,6 +114,7 @@ export class RestorePlan {
       untilMs,
       isRestored: true,
       restoredTerm: spans?.get(groupId)?.term,
+      restoredOffset: spans?.get(groupId)?.firstOffset,
     }
     const epoch = { id, offset: spans?.get(groupId)?.endOffset ?? 0, term: 1 }
     if (isHeld) this.held.add(groupId)

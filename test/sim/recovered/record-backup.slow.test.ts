@@ -110,6 +110,23 @@ test('the backup outranks a witness on an old disk', async () => {
   await site.expectRecords('first', 'second')
 })
 
+test('a backup that has lost its first records does not outrank a disk that has more', async () => {
+  const site = await archived(['first', 'second', 'third'])
+  const machine = site.cluster.machine('a')
+  const { clock, network } = site.cluster
+  const old = machine.disk.copyTo(new machine.disk.constructor(clock, network.random))
+  await archive(site, 'fourth')
+  site.killAll()
+  machine.disk = old
+  for (const record of ['first', 'second']) damage(site, filesWith(site, record)[0])
+  await site.seed('a', 'backup')
+  await site.serve('a')
+  await site.expectRecords('first', 'second', 'third')
+  expect(site.cluster.logs('a').map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('any later records are lost'),
+  )
+})
+
 test('going back in time brings a deleted topic back, with the records up to that moment', async () => {
   const site = await archived(['first'])
   const timeMs = momentAgo(site)

@@ -39,6 +39,8 @@ export interface Hold extends Placement {
   readonly isRestored?: boolean | undefined
   /** A term of the history that those records belong to. */
   readonly restoredTerm?: number | undefined
+  /** Where they should begin. The replica begins later if the backup has lost the first ones. */
+  readonly restoredOffset?: number | undefined
   /** Whether the operator has chosen to wait no longer for machines. */
   readonly isAccepted?: boolean | undefined
   /** Whether the operator has chosen to do without a backup that cannot be read. */
@@ -85,6 +87,7 @@ const schema = v.object({
       revision: v.number(),
       untilMs: v.optional(v.number()),
       isRestored: flag,
+      restoredOffset: v.optional(v.number()),
       restoredTerm: v.optional(v.number()),
       isAccepted: flag,
       skipsBackup: flag,

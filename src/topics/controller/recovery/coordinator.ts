@@ -256,7 +256,9 @@ export class Coordinator {
       const term = firstTermOf(0n, [], Math.max(hold.term, ...all.map(({ term }) => term)))
       const empty = { ...PartitionCopy.create({ groupId, source: 'none' }), brokerId: 0n }
       const copy = bestCopy(all) ?? (hold.isAccepted || hold.isRestored ? empty : undefined)
-      return { groupId, before, copy, term, isComplete }
+      // A damaged copy may go further than the best one.
+      const isShort = all.some(({ committedOffset }) => committedOffset > (copy?.endOffset ?? 0))
+      return { groupId, before, copy, term, isComplete: isComplete && !isShort }
     })
     // Without any copy, the partition is lost, and only the operator restarts it.
     const lost = chosen.flatMap(({ groupId, before, copy }) =>

@@ -102,7 +102,13 @@ export class LocalCopies {
       if (copy === undefined || usable === undefined) continue
       const { offset, isWitness } = usable
       const { untilMs, restoredTerm } = standing.lineage?.hold ?? {}
-      const { span, isCut } = await copy.measure({ offset, untilMs }, signal)
+      const restored =
+        copy.last.term === leaderlessTerm ? disk.standings?.get(groupId)?.lineage?.hold : undefined
+      const { span, isCut } = await copy.measure(
+        { offset, untilMs },
+        signal,
+        restored?.restoredOffset,
+      )
       // A replica continues in place only as a whole.
       if ((isCut && source === '') || (copy.last.index === 0 && span.endOffset === 0)) continue
       if (untilMs !== undefined && source !== '' && hasAllExpired(span)) continue

@@ -63,10 +63,14 @@ export class ReplicaCopy {
     }
   }
 
-  /** Reads and verifies all records. */
-  async measure(cut: Cut, signal: CancelSignal): Promise<SpanMeter> {
+  /** Reads and verifies all records. @param firstOffset is where retention has left off */
+  async measure(
+    cut: Cut,
+    signal: CancelSignal,
+    firstOffset = this.records.firstOffset,
+  ): Promise<SpanMeter> {
     const meter = new SpanMeter(cut)
-    meter.expire(this.records.firstOffset)
+    meter.expire(firstOffset)
     for await (const { baseOffset, data } of this.batches(signal)) meter.add(baseOffset, [data])
     meter.reach(this.records.endOffset)
     return meter
