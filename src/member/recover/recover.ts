@@ -11,11 +11,11 @@ import { CleanupStack } from '../startup.js'
 import { carryOut, finishInterrupted, type Prepared } from './actions.js'
 import { checkStart, type StartCheck } from './check-start.js'
 import { ownOffer } from './copies.js'
-import type { RecoveryFacts } from './facts.js'
+import { type RecoveryFacts, runningPeers } from './facts.js'
 import { look, type Run } from './look.js'
 import { AccessReview } from './look-access.js'
 import type { RecoveryPlan } from './plan.js'
-import { liveMembers, planRecovery, rejectIfRunning } from './plan-recovery.js'
+import { planRecovery, rejectIfRunning } from './plan-recovery.js'
 import { Register } from './register.js'
 
 export interface RecoveryRequest {
@@ -122,9 +122,10 @@ async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery>
   const { configuration, environment, register } = run
   const access = new AccessReview(run, keepsAccess)
   let facts = await look(run)
+  const hadOffered = facts.backup?.offers?.some((each) => offerKey(each) === offerKey(facts))
   let confirmed: string | undefined
   for (;;) {
-    if (!isDryRun) await updateOffer(register, facts)
+    if (!isDryRun) await updateOffer(register, facts, hadOffered)
     facts = { ...facts, writeProblem: register.problem }
     const plan = await access.complete(facts, planRecovery(facts))
     if (plan.action !== 'seed' && plan.action !== 'join') return { facts, plan, isDone: false }
@@ -145,10 +146,18 @@ async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery>
   }
 }
 
-/** Even a run that changes nothing shows its data to the others, unless it may be a copy of a running member. */
-async function updateOffer(register: Register, facts: RecoveryFacts): Promise<void> {
+/**
+ * Even a run that changes nothing shows its data to the others, unless it may be a copy of a running member.
+ * It takes back only its own offer, never that of an earlier run.
+ */
+async function updateOffer(
+  register: Register,
+  facts: RecoveryFacts,
+  hadOffered = false,
+): Promise<void> {
   if (rejectIfRunning(facts) !== undefined) return
-  if (facts.hasLiveWriter && liveMembers(facts).length === 0) return register.withdraw(facts)
+  if (facts.hasLiveWriter && runningPeers(facts).length === 0 && !hadOffered)
+    return register.withdraw(facts)
   const offer = ownOffer(facts)
   const { offers = [], claim } = facts.backup ?? {}
   const isKnown = [...offers, ...(claim?.isPending ? [claim] : [])].some(
