@@ -26,6 +26,7 @@ import { ownOffer, waivedOffers } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import type { Run } from './look.js'
 import type { JoinPlan, SeedPlan } from './plan.js'
+import { isReturn } from './record-losses.js'
 import { consentTo, joinRecord, seedRecord, withFork } from './records.js'
 import { type Staged, stageRestore } from './stage.js'
 
@@ -75,6 +76,7 @@ async function prepareSeed(
     givenUp,
     // The start replaces the users in the entry that raises the revision.
     revision: plan.keptAccess ? revision + 1 : revision,
+    isReturn: facts.named && isReturn(facts.named),
     turnedAuthOff: plan.access?.turnsAuthOff,
     dateMs: environment.clock.dateMs(),
   })

@@ -50,7 +50,7 @@ import {
   stop,
   writesOf,
 } from './plan.js'
-import { joinLosses, seedLosses } from './record-losses.js'
+import { joinLosses, returnLosses, seedLosses } from './record-losses.js'
 
 /** A cluster that runs, or whose first member is about to start. */
 interface Cluster
@@ -270,10 +270,10 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   const own = hasReverted ? { ...local.history, committed: undefined } : local.history
   const hasWrites = histories.some((each) => hasWritesOf(each, own))
   const records = cluster.live ? joinLosses(facts, cluster.live, hasWrites) : []
+  const hasConsent = histories.some(({ ancestry }) => isGivenUp(ancestry, own))
+  if (!hasWrites && !hasConsent) records.push(...returnLosses(facts, histories))
   const givesUp = [...(hasWrites ? [] : [writesOf('the local data', own)]), ...records]
-  const isAccepted =
-    waivesLocal(facts) || histories.some(({ ancestry }) => isGivenUp(ancestry, own))
-  if (givesUp.length === 0 || isAccepted) return { ...join, givesUp }
+  if (givesUp.length === 0 || hasConsent || waivesLocal(facts)) return { ...join, givesUp }
   return stop(
     'choose',
     `this member may have ${hasWrites ? 'topic records' : 'writes'} that the cluster of member ${name} lacks${records.map((loss) => `; joining gives up ${loss}`).join('')}`,

@@ -11,7 +11,7 @@ import {
 } from '../../topics/controller/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
 import { copiesOf } from './copies.js'
-import type { LocalReplica, RecoveryFacts, RunningPeer } from './facts.js'
+import type { LocalReplica, NamedSource, RecoveryFacts, RunningPeer } from './facts.js'
 import { describeEnd } from './plan.js'
 
 /** What the local replicas have that a running cluster will not take from them. */
@@ -51,6 +51,25 @@ export function joinLosses(
     : []
 }
 
+/** Whether a source excludes all later records, wherever they are. */
+export function isReturn({ kind, point, untilMs }: NamedSource): boolean {
+  return kind === 'snapshot' || point.kind !== 'latest' || untilMs !== undefined
+}
+
+/** What a member gives up if it has served since the operator agreed to return to an earlier state. */
+export function returnLosses({ local }: RecoveryFacts, histories: readonly History[]): string[] {
+  if (local.kind !== 'data') return []
+  const own = new Set(local.history.ancestry?.map(({ id }) => id))
+  const forks = histories.flatMap(({ ancestry = [] }) => ancestry)
+  if (!forks.some((fork) => fork.isReturn && !own.has(fork.id))) return []
+  const names = (local.replicas ?? [])
+    .filter(({ endOffset }) => endOffset > 0)
+    .map(({ groupId }) => `${local.topics?.standings.get(groupId)?.topic}/${partitionOf(groupId)}`)
+  return names.length > 0
+    ? [`any records in ${namePartitions(names)} after the restored state`]
+    : []
+}
+
 /** What a seed gives up. Only the local data shows which partitions there are. @param source is undefined if it is named */
 export function seedLosses(facts: RecoveryFacts, source: History | undefined): string[] {
   const { local, named, name, backup } = facts
@@ -58,10 +77,7 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   const standings = local.kind === 'data' ? [...(local.topics?.standings ?? [])] : []
   const naming = (some: typeof standings) =>
     namePartitions(some.map(([id, { topic }]) => `${topic}/${partitionOf(id)}`))
-  if (
-    named !== undefined &&
-    (named.kind === 'snapshot' || named.point.kind !== 'latest' || named.untilMs)
-  ) {
+  if (named !== undefined && isReturn(named)) {
     const where = standings.length > 0 ? ` in ${naming(standings)}` : ''
     if (named.kind === 'backup') {
       const end = named.untilMs ? new Date(named.untilMs).toISOString() : describeEnd(named)

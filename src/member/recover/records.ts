@@ -139,7 +139,7 @@ export function withFork(
   facts: RecoveryFacts,
   seed: SeedRecord,
   source: History,
-  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision' | 'turnedAuthOff'>,
+  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision' | 'isReturn' | 'turnedAuthOff'>,
 ): SeedRecord {
   const highest = highestOf(facts, seed.highest)
   const started = startedForks(facts)
@@ -162,6 +162,7 @@ export function withFork(
     parent: extentOf(withKnownCommit(facts, source)),
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
+    ...(least.isReturn && { isReturn: true }),
     ...(least.turnedAuthOff && { turnedAuthOff: true }),
     awaited: awaitedBy(facts, seed.id),
   }

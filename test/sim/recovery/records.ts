@@ -42,6 +42,8 @@ export class RecordOracle {
   readonly #dropped = new Map<Era, Set<string>>()
   /** The partitions that have served, by era. */
   readonly #served = new Map<Era, Set<string>>()
+  /** The moment that the operator chose last. */
+  #untilMs = Infinity
 
   constructor(
     private readonly site: Site,
@@ -117,16 +119,23 @@ export class RecordOracle {
 
   /** A join gives up the partitions that its plan names, and a return to a revision what came after it. */
   recordRun(name: string, givesUp: readonly string[], untilMs: number | undefined): void {
-    const named = givesUp
-      .filter((line) => line.startsWith('the records that only the local data has'))
-      .flatMap((line) => [...line.matchAll(/(\w+)\/(\d)(?:-(\d))?/g)])
-    const isNamed = ({ topic, partition }: wire.AppendRequest) =>
-      named.some(
-        ([, each, first, last = first]) =>
-          each === topic && +first <= partition && partition <= +last,
-      )
-    for (const record of this.#heldBy(name))
-      if (isNamed(this.appends.get(record).request)) this.givenUp.add(record)
+    const giveUp = (phrase: string, fromMs: number) => {
+      const named = givesUp
+        .filter((line) => line.includes(phrase))
+        .flatMap((line) => [...line.matchAll(/(\w+)\/(\d)(?:-(\d))?/g)])
+      const isNamed = ({ topic, partition }: wire.AppendRequest) =>
+        named.some(
+          ([, each, first, last = first]) =>
+            each === topic && +first <= partition && partition <= +last,
+        )
+      for (const record of this.#heldBy(name)) {
+        const { request, atMs } = this.appends.get(record)
+        if (isNamed(request) && atMs >= fromMs) this.givenUp.add(record)
+      }
+    }
+    this.#untilMs = untilMs ?? this.#untilMs
+    giveUp('the records that only the local data has', 0)
+    giveUp('after the restored state', this.#untilMs)
     if (givesUp.some((line) => line.endsWith('only after its last recovery')))
       for (const record of this.#savedLate) this.#unsaved.add(record)
     for (const record of this.appends.keys())

@@ -50,6 +50,8 @@ export interface Fork {
   readonly givenUp: readonly Extent[]
   /** The origins and forks whose members must stop serving. */
   readonly replaces: readonly string[]
+  /** Whether it returned to a moment or a snapshot, and so takes no later topic records. */
+  readonly isReturn?: boolean | undefined
   /** Whether it began without authentication, which the newest state that the recovery could read had enabled. */
   readonly turnedAuthOff?: boolean | undefined
   /** Like {@link turnedAuthOff}, which the operator's decision removes, it changes once the history has begun. */
@@ -122,6 +124,7 @@ export const forkSchema: v.GenericSchema<unknown, Fork> = v.object({
   parent: extent,
   givenUp: v.array(extent),
   replaces: v.array(v.string()),
+  isReturn: v.optional(v.boolean()),
   turnedAuthOff: v.optional(v.boolean()),
   awaited: v.optional(v.object({ voters: countSchema, members: v.array(awaitedMember) })),
 })
