@@ -130,7 +130,16 @@ export function isLeftBehind(facts: RecoveryFacts): boolean {
 /** The claim of a recovery whose cluster has left no data yet. */
 export function openClaim(facts: RecoveryFacts): Claim | undefined {
   const claim = facts.backup?.claim
-  return claim?.isPending && heldForks(facts).every(({ id }) => id !== claim.id) ? claim : undefined
+  if (!claim?.isPending || isOvertaken(facts, claim)) return undefined
+  return heldForks(facts).every(({ id }) => id !== claim.id) ? claim : undefined
+}
+
+/** Whether another seed began serving while this one wrote its claim. Until it has a timeline, only its fork shows that. */
+function isOvertaken({ prepared, backup }: RecoveryFacts, claim: Claim): boolean {
+  const own = prepared?.kind === 'seed' ? prepared.ancestry?.at(-1) : undefined
+  const latest = backup?.recovered?.at(-1)
+  if (own?.id !== claim.id || latest === undefined) return false
+  return latest.id !== own.id && !own.replaces.includes(latest.id)
 }
 
 /** Omits those that a cluster has run past. */

@@ -148,7 +148,7 @@ export function withFork(
   const replaces = [source, ...copiesOf(facts).map(({ history }) => history)]
     .filter(({ clusterId }) => clusterId === seed.clusterId)
     .flatMap(namesOf)
-    .concat(started.flatMap(({ id, replaces }) => [id, ...replaces]))
+    .concat(started.toReversed().flatMap(({ id, replaces }) => [id, ...replaces]))
   // Other recoveries from that source are recorded in other backups.
   const isNewBackup = facts.named?.kind === 'backup' && facts.backup?.kind === 'empty'
   const fork = {

@@ -138,3 +138,18 @@ test.each(['recovered', 'given up'])(
     expect(await read(cluster, 'b', 'key')).toBe(fate === 'recovered' ? 'unarchived' : 'old')
   },
 )
+
+test.for([
+  { which: 'may be a copy', hasRun: false, left: [] },
+  { which: 'has run before', hasRun: true, left: ['a'] },
+])('beside a live writer, a machine that $which leaves $left', async ({ hasRun, left }) => {
+  const site = await aheadOfBackup()
+  const { cluster } = site
+  if (hasRun) await site.recover('a', { from: 'cluster' })
+  cluster.partition('a')
+  site.launch('b', 'c')
+  await cluster.advance(3 * settleMs)
+  expect((await site.recover('a', { from: 'local' })).reason).toContain('still writes')
+  const offers = await readOffers(readerOf(cluster.bucket.objects))
+  expect(offers.map(({ name }) => name)).toEqual(left)
+})
