@@ -90,7 +90,11 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
       ...(where ? [`any later records${where}`] : []),
     ]
   }
-  if (local.kind !== 'data') return []
+  if (local.kind !== 'data') {
+    const dropsHistory =
+      source && copiesOf(facts).some(({ history }) => !hasWritesOf(source, history))
+    return dropsHistory ? ['any topic records that belong to a history that is given up'] : []
+  }
   const revision = (source?.end ?? named?.position)?.revision ?? 0
   const lacksWrites = !source || !hasWritesOf(source, local.history)
   const newer = standings.filter(

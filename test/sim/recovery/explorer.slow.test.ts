@@ -28,6 +28,7 @@ test.for([...scenarios])('the rules hold for %s', async (steps) => {
 /** Each has found a fault that depends on its timing. */
 const regressions = [
   9500631, 9501363, 9501960, 9502240, 9801509, 10001492, 10100214, 10200395, 10300776, 10400063,
+  10500207,
 ]
 
 test.for([...Array.from({ length: 60 }, (_, at) => at + 1), ...regressions])(

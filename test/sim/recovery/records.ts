@@ -26,6 +26,8 @@ export class RecordOracle {
   readonly appends = new Map<string, Append>()
   /** Those that the operator has agreed to lose. */
   readonly givenUp = new Set<string>()
+  /** When a booted disk copy first began a second history within an era. */
+  forkMs = Infinity
   readonly #disks = new Map<string, Holdings>()
   readonly #images = new Map<string, Holdings>()
   readonly #everHeld = new Map<string, Set<string>>()
@@ -138,6 +140,9 @@ export class RecordOracle {
     giveUp('after the restored state', this.#untilMs)
     if (givesUp.some((line) => line.endsWith('only after its last recovery')))
       for (const record of this.#savedLate) this.#unsaved.add(record)
+    if (givesUp.some((line) => line.endsWith('a history that is given up')))
+      for (const [record, { atMs }] of this.appends)
+        if (atMs >= this.forkMs) this.#unsaved.add(record)
     for (const record of this.appends.keys())
       if (!this.site.backup.hasRecord(record)) this.#savedLate.add(record)
     for (const [record, { atMs }] of this.appends) if (atMs >= untilMs) this.givenUp.add(record)

@@ -153,6 +153,7 @@ export const steps: Record<string, Step> = {
     await site.wait(3000)
     copy.kill()
     oracle.ledger.copyMs = site.nowMs
+    oracle.records.forkMs = Math.min(oracle.records.forkMs, site.nowMs)
   }),
 }
 
