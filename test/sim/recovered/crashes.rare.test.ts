@@ -47,7 +47,7 @@ test.each(crashes)('$action survives a $how crash with the $engine engine', (cra
     await site.expectVoters()
     expect(await read(cluster, name, 'key')).toBe('old')
     expect(await site.problems()).toEqual([])
-    expect((await site.readTopic(name)).records).toEqual(action === 'backup' ? [] : ['record'])
+    expect((await site.readTopic(name)).records).toEqual(['record'])
     return wasInterrupted
   }),
 )
