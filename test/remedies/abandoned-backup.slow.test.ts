@@ -5,7 +5,6 @@ import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, type SimulatedBucket } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf, type SimulatedMachine } from '../sim/world/machine.js'
-import { MachineDisk } from '../sim/world/machine-disk.js'
 import { remedyIn } from './printed.js'
 import { recoverFrom } from './recover-steps.js'
 import { stopAll } from './simulated-operator.js'
@@ -322,8 +321,7 @@ describe('no mark is left', () => {
     const { cluster, newBucket } = await archived(['a'])
     await cluster.stop('a')
     const copy = cluster.addIsolatedMachine('copy')
-    const { clock, network } = cluster
-    copy.disk = cluster.machine('a').disk.copyTo(new MachineDisk(clock, network.random))
+    copy.disk = cluster.copyOf(cluster.machine('a').disk)
     const run = async (words: string[]) => {
       copy.start(words)
       await cluster.until(() =>

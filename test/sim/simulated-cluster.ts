@@ -7,6 +7,7 @@ import { SimulatedClock } from './simulated-clock.js'
 import { SimulatedBucket } from './world/bucket.js'
 import type { World } from './world/environment.js'
 import { clusterFlags, SimulatedMachine } from './world/machine.js'
+import { MachineDisk } from './world/machine-disk.js'
 import { SimulatedNetwork } from './world/network.js'
 import type { LogLine } from './world/recording-logger.js'
 
@@ -125,6 +126,10 @@ export class SimulatedCluster {
 
   kill(name: string, how: 'process' | 'power' = 'process'): void {
     this.machine(name).kill(how)
+  }
+
+  copyOf(disk: MachineDisk): MachineDisk {
+    return disk.copyTo(new MachineDisk(this.clock, this.network.random))
   }
 
   wipeDisk(name: string): void {

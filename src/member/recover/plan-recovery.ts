@@ -50,7 +50,7 @@ import {
   stop,
   writesOf,
 } from './plan.js'
-import { joinLosses, returnLosses, seedLosses } from './record-losses.js'
+import { forkLosses, joinLosses, seedLosses } from './record-losses.js'
 
 /** A cluster that runs, or whose first member is about to start. */
 interface Cluster
@@ -271,7 +271,7 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   const hasWrites = histories.some((each) => hasWritesOf(each, own))
   const records = cluster.live ? joinLosses(facts, cluster.live, hasWrites) : []
   const hasConsent = histories.some(({ ancestry }) => isGivenUp(ancestry, own))
-  if (!hasWrites && !hasConsent) records.push(...returnLosses(facts, histories))
+  if (!hasWrites && !hasConsent) records.push(...forkLosses(facts, histories, isRunning))
   const givesUp = [...(hasWrites ? [] : [writesOf('the local data', own)]), ...records]
   if (givesUp.length === 0 || hasConsent || waivesLocal(facts)) return { ...join, givesUp }
   return stop(

@@ -43,11 +43,8 @@ export function joinLosses(
     return kept < (isVouched ? committedOffset : endOffset)
   }
   const lost = (local.replicas ?? []).filter(loses)
-  const names = lost.map(
-    ({ groupId }) => `${standings.get(groupId)?.topic}/${partitionOf(groupId)}`,
-  )
-  return names.length > 0
-    ? [`the records that only the local data has in ${namePartitions(names)}`]
+  return lost.length > 0
+    ? [`the records that only the local data has in ${nameLocal(local, lost)}`]
     : []
 }
 
@@ -56,18 +53,22 @@ export function isReturn({ kind, point, untilMs }: NamedSource): boolean {
   return kind === 'snapshot' || point.kind !== 'latest' || untilMs !== undefined
 }
 
-/** What a member gives up if it has served since the operator agreed to return to an earlier state. */
-export function returnLosses({ local }: RecoveryFacts, histories: readonly History[]): string[] {
+/** What a member may lose along with its writes, beyond {@link joinLosses}. */
+export function forkLosses(
+  { local }: RecoveryFacts,
+  histories: readonly History[],
+  isRunning: boolean,
+): string[] {
   if (local.kind !== 'data') return []
+  const held = (local.replicas ?? []).filter(({ endOffset }) => endOffset > 0)
+  if (held.length === 0) return []
+  const records = `any records in ${nameLocal(local, held)}`
   const own = new Set(local.history.ancestry?.map(({ id }) => id))
   const forks = histories.flatMap(({ ancestry = [] }) => ancestry)
-  if (!forks.some((fork) => fork.isReturn && !own.has(fork.id))) return []
-  const names = (local.replicas ?? [])
-    .filter(({ endOffset }) => endOffset > 0)
-    .map(({ groupId }) => `${local.topics?.standings.get(groupId)?.topic}/${partitionOf(groupId)}`)
-  return names.length > 0
-    ? [`any records in ${namePartitions(names)} after the restored state`]
-    : []
+  if (forks.some((fork) => fork.isReturn && !own.has(fork.id)))
+    return [`${records} after the restored state`]
+  // Only a running cluster can say which records it will take.
+  return isRunning ? [] : [`${records} that depend on the local writes`]
 }
 
 /** What a seed gives up. Only the local data shows which partitions there are. @param source is undefined if it is named */
@@ -76,7 +77,10 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
   const standings = local.kind === 'data' ? [...(local.topics?.standings ?? [])] : []
   const naming = (some: typeof standings) =>
-    namePartitions(some.map(([id, { topic }]) => `${topic}/${partitionOf(id)}`))
+    nameLocal(
+      local,
+      some.map(([groupId]) => ({ groupId })),
+    )
   if (named !== undefined && isReturn(named)) {
     const where = standings.length > 0 ? ` in ${naming(standings)}` : ''
     if (named.kind === 'backup') {
@@ -120,4 +124,14 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
     ...losses,
     `any records in ${naming(elsewhere)} that are only on ${machines}${saved}, unless you recover those machines too. The partitions wait for them`,
   ]
+}
+
+function nameLocal(
+  local: RecoveryFacts['local'],
+  replicas: readonly Pick<LocalReplica, 'groupId'>[],
+): string {
+  const standings = local.kind === 'data' ? local.topics?.standings : undefined
+  return namePartitions(
+    replicas.map(({ groupId }) => `${standings?.get(groupId)?.topic}/${partitionOf(groupId)}`),
+  )
 }

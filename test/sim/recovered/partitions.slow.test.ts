@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { put, read } from '../scenarios/requests.js'
 import { bucketUrl } from '../world/bucket.js'
-import { MachineDisk } from '../world/machine-disk.js'
 import { backupFlags, settleMs } from './site.js'
 import { TopicSite } from './topic-site.js'
 
@@ -134,9 +133,7 @@ test('a second recovery from keys that still hold a partition keeps what was app
   await site.bringBack('ab')
   await site.expectVoters(['a', 'b'])
   await cluster.advance(settleMs)
-  const image = cluster
-    .machine('a')
-    .disk.copyTo(new MachineDisk(cluster.clock, cluster.network.random))
+  const image = cluster.copyOf(cluster.machine('a').disk)
   await site.bringBack('c')
   await site.append('two', [partition])
   await cluster.advance(settleMs)
@@ -149,4 +146,25 @@ test('a second recovery from keys that still hold a partition keeps what was app
   await site.join('c')
   await cluster.converged()
   expect(await site.read(partition)).toEqual(['one', 'two'])
+})
+
+test('a join to a seed that has yet to start names the partitions of a topic that the seed lacks', async () => {
+  const site = await TopicSite.open({ flags: backupFlags })
+  const { cluster } = site
+  await site.delete()
+  await cluster.advance(settleMs)
+  const image = cluster.copyOf(cluster.machine('a').disk)
+  cluster.bucket.isUnreachable = () => true
+  await site.create()
+  await site.append('one')
+  const partition = await site.partitionOn('c')
+  await cluster.advance(settleMs)
+  site.killAll()
+  cluster.bucket.isUnreachable = () => false
+  cluster.machine('a').disk = image
+  await site.seed('a', 'local')
+  expect(await site.recover('c')).toMatchObject({
+    action: 'choose',
+    reason: expect.stringContaining(`gives up any records in orders/${partition} `),
+  })
 })

@@ -101,8 +101,7 @@ test('a total loss while partitions wait takes them from the timeline before', a
 test('the backup outranks a witness on an old disk', async () => {
   const site = await archived(['first'], { names: 'abc' })
   const machine = site.cluster.machine('b')
-  const { clock, network } = site.cluster
-  const old = machine.disk.copyTo(new machine.disk.constructor(clock, network.random))
+  const old = site.cluster.copyOf(machine.disk)
   await archive(site, 'second')
   site.killAll()
   machine.disk = old
@@ -113,8 +112,7 @@ test('the backup outranks a witness on an old disk', async () => {
 test('a backup that has lost its first records does not outrank a disk that has more', async () => {
   const site = await archived(['first', 'second', 'third'])
   const machine = site.cluster.machine('a')
-  const { clock, network } = site.cluster
-  const old = machine.disk.copyTo(new machine.disk.constructor(clock, network.random))
+  const old = site.cluster.copyOf(machine.disk)
   await archive(site, 'fourth')
   site.killAll()
   machine.disk = old

@@ -14,7 +14,7 @@ import {
   peerUrlOf,
   type SimulatedMachine,
 } from '../world/machine.js'
-import { MachineDisk } from '../world/machine-disk.js'
+import type { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile, writtenRange } from './backup.js'
 
 /** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, and topics. */
@@ -190,12 +190,8 @@ export class Site {
   /** A machine that reaches no member. An offline one cannot reach the backup either. */
   addMachine(kind: 'trial' | 'offline', disk?: MachineDisk): SimulatedMachine {
     const machine = this.cluster.addIsolatedMachine(`${kind}${++this.#added}`)
-    if (disk) machine.disk = this.copyOf(disk)
+    if (disk) machine.disk = this.cluster.copyOf(disk)
     return machine
-  }
-
-  copyOf(disk: MachineDisk): MachineDisk {
-    return disk.copyTo(new MachineDisk(this.cluster.clock, this.cluster.network.random))
   }
 
   recoverOn(

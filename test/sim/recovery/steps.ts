@@ -60,12 +60,15 @@ export const steps: Record<string, Step> = {
     oracle.records.save()
     oracle.ledger.savedEras = oracle.ledger.eras.length
     for (const [name, record] of oracle.ledger.disks)
-      images.set(name, { disk: site.copyOf(site.machine(name).disk), record: { ...record } })
+      images.set(name, {
+        disk: site.cluster.copyOf(site.machine(name).disk),
+        record: { ...record },
+      })
   }),
   'old-disk': step(2, ['one'], ({ site, oracle, images }, name) => {
     const { disk, record } = images.get(name)
     site.machine(name).kill()
-    site.machine(name).disk = site.copyOf(disk)
+    site.machine(name).disk = site.cluster.copyOf(disk)
     for (const key of oracle.ledger.lastServed.get(name) ?? [])
       if (!record.keys.includes(key)) oracle.ledger.retracted.add(key)
     oracle.records.revert(name)
