@@ -125,9 +125,9 @@ function claimedRevision(facts: RecoveryFacts): number {
 /** What naming `source` gives up: each copy that the plan has shown, as far as it went then. */
 export function consentTo(facts: RecoveryFacts, source: History): Extent[] {
   // Returning to a moment or a snapshot also gives up the topic records since, wherever they are.
-  const isReturn = facts.named !== undefined
+  const isNamed = facts.named !== undefined
   return copiesOf(facts)
-    .filter(({ history }) => isReturn || !covers(source, history))
+    .filter(({ history }) => isNamed || !covers(source, history))
     .map(({ history }) => extentOf(history))
 }
 
@@ -148,6 +148,7 @@ export function withFork(
   const replaces = [source, ...copiesOf(facts).map(({ history }) => history)]
     .filter(({ clusterId }) => clusterId === seed.clusterId)
     .flatMap(namesOf)
+    // Newest first, so that the limit drops the oldest.
     .concat(started.toReversed().flatMap(({ id, replaces }) => [id, ...replaces]))
   // Other recoveries from that source are recorded in other backups.
   const isNewBackup = facts.named?.kind === 'backup' && facts.backup?.kind === 'empty'

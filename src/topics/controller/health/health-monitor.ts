@@ -1,8 +1,13 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { Job } from '../../../base/async/jobs.js'
 import { toHexId } from '../../../base/ids.js'
-import type { BrokerRequest } from '../../../wire/index.js'
-import { type ImpairedReplica, ImpairmentsResponse, Partition, Topic } from '../../../wire/index.js'
+import {
+  type BrokerRequest,
+  type ImpairedReplica,
+  ImpairmentsResponse,
+  Partition,
+  Topic,
+} from '../../../wire/index.js'
 import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'

@@ -4,8 +4,7 @@ import { withDeadline } from '../../../base/time/clock.js'
 import type { TopicAt } from '../../../wire/index.js'
 import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
-import type { TopicMetadata } from '../metadata/metadata-schema.js'
-import { groupIdOf } from '../metadata/metadata-schema.js'
+import { groupIdOf, type TopicMetadata } from '../metadata/metadata-schema.js'
 
 /** A deletion frees space, so it must go ahead while the backup is down. */
 const timeoutMs = 2000
