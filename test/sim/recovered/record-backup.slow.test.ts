@@ -8,6 +8,7 @@ import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { RecordsBuilder } from '../../../src/topics/partitions/records/records-builder.js'
 import * as wire from '../../../src/wire/index.js'
 import { put, read } from '../scenarios/requests.js'
+import { SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf } from '../world/bucket.js'
 import { backupFlags, settleMs } from './site.js'
 import { recordFlags, TopicSite } from './topic-site.js'
@@ -178,6 +179,22 @@ test('a new writer continues where the last one stopped, and idle topics add no 
   await site.cluster.advance(60_000)
   expect(filesWith(site, '')).toEqual(before)
   expect(statusOf(site)).toMatch(/^up to date/)
+})
+
+test('idle topics cause no requests to the backup', async () => {
+  const idleRequests = async (cluster: SimulatedCluster) => {
+    await cluster.advance(settleMs)
+    // The writer checks the last segment of the keys, if there is one.
+    await put(cluster, 'a', 'key', 'value')
+    await cluster.advance(settleMs)
+    cluster.bucket.requests.clear()
+    await cluster.advance(120_000)
+    return cluster.bucket.requests.get('a')
+  }
+  const plain = await SimulatedCluster.start({ flags: recordFlags, names: ['a'] })
+  const expected = await idleRequests(plain)
+  const { cluster } = await archived(['first'])
+  expect(await idleRequests(cluster)).toBeLessThanOrEqual(expected)
 })
 
 test('the status is not up to date while records are missing, and appends do not wait', async () => {
