@@ -330,3 +330,20 @@ test('in a directory, a snapshot gets its name after its records', async () => {
   const suffixes = named.flatMap((path) => /\.db(.*)/.exec(path)?.[1] ?? [])
   expect(suffixes).toEqual(['.1.part', '.records', '', '.1'])
 })
+
+test('a snapshot that a stale listing omits keeps its records and its marker', async () => {
+  await using folder = await temporaryFolder('bucket')
+  await using server = await openStore()
+  const target = await openTarget(folder.path)
+  const options = { target, configuration: { keep: 5, includesRecords: true } }
+  await using member = await startBackups(folder.path, 1n, () => server.store.snapshot(), options)
+  await member.idle()
+  const before = await listArchive(folder.path)
+  const list = target.list.bind(target)
+  target.list = async (...given) =>
+    (await list(...given)).filter((name) => name !== snapshotName(0))
+  await member.next()
+  const after = await listArchive(folder.path)
+  expect(minutesOf(after)).toHaveLength(2)
+  expect(after).toEqual(expect.arrayContaining(before))
+})

@@ -146,3 +146,17 @@ describe.each(['forwarded', 'refused'] as const)('with connections %s', (how) =>
     await expect(response).rejects.toMatchObject(noLeader)
   })
 })
+
+test.each([
+  [false, ['proposals', 'append-request']],
+  [true, ['append-request']],
+])('a peer for which isUntrusted is %s can send %j', async (isUntrusted, types) => {
+  await using peers = await pair({ b: { isUntrusted: () => isUntrusted } })
+  await peers.connect()
+  const data = Buffer.from('data')
+  const proposals = { type: 'proposals', from: 1n, to: 2n, term: 1, payloads: [data] }
+  peers.a.transport.send([proposals, append(1n, 2n, 0, data)])
+  const received = () => peers.b.receiver.messages.map(({ type }) => type)
+  await waitFor('the last message arrives', () => received().includes('append-request'))
+  expect(received()).toEqual(types)
+})

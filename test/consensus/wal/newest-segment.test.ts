@@ -42,3 +42,10 @@ test('a gap before the log names both files that could fill it', async () => {
     `either ${segmentName(1)} is missing, or a snapshot is missing or incomplete`,
   )
 })
+
+test('a segment under the name of another is rejected', async () => {
+  const files = new MemoryFiles()
+  const newest = await append(files, 1, true)
+  await files.rename(segmentName(newest), segmentName(newest - 1))
+  await expect(reopen(files)).rejects.toThrow(`header belongs to segment ${newest}`)
+})

@@ -356,6 +356,19 @@ test('an unreadable segment does not keep the keys from being restored', async (
   expect(warningsOf(site)).toContainEqual(expect.stringContaining('skipped damaged topic records'))
 })
 
+test('a restore fails while it may not read the saved records, and can be repeated', async () => {
+  const site = await archived(['first'], { flags: ['--backup-every=1m'] })
+  await put(site.cluster, 'a', 'key', 'later')
+  await site.cluster.advance(70_000)
+  site.cluster.wipeDisk('a')
+  site.cluster.bucket.readError = (name) =>
+    name.endsWith('.db.records') ? 'backup-denied' : undefined
+  await expect(site.seed('a', 'backup')).rejects.toThrow(/cannot read .*\.db\.records/)
+  site.cluster.bucket.readError = () => undefined
+  await site.bringBack('a')
+  await site.expectRecords('first')
+})
+
 test('a restore fails if a verified segment then disappears, and can be repeated', async () => {
   const site = await archived(['first', 'second', 'third'])
   site.cluster.wipeDisk('a')

@@ -109,6 +109,10 @@ describe('tokens', () => {
       'has a future nbf claim',
       () => signed('RS256', privateKey, { ...annsClaims, nbf: now + 600 }),
     ],
+    [
+      'has an exp claim that is not a number',
+      () => signed('RS256', privateKey, { ...annsClaims, exp: `${now + 600}` }),
+    ],
     ['is signed with a foreign key', () => signed('RS256', ofOthers)],
     ['is unsigned', () => new UnsecuredJWT(annsClaims).encode()],
     ['uses the public key as an HMAC secret', () => signed('HS256', publicSecret)],

@@ -91,7 +91,7 @@ test('format 1 is restored with its offsets, timestamps and producers', async ()
   expect((await snapshotCommand('status', again))[1]).toContain('records: left out')
 })
 
-test('every truncation and every changed byte is detected', async () => {
+test('every truncation, changed byte and missing frame is detected', async () => {
   const check = async (bytes: Buffer) => {
     const file = {
       read: async (length: number, at: number) => bytes.subarray(at, at + length),
@@ -109,6 +109,13 @@ test('every truncation and every changed byte is detected', async () => {
     )
     const changed = Buffer.from(records).fill(byte ^ 1, at, at + 1)
     await expect(check(changed)).rejects.toMatchObject({ code: 'data-corrupt' })
+  }
+  const [headerBytes, frameHeaderBytes] = [44, 9]
+  for (let start = headerBytes; start < records.length; ) {
+    const end = start + frameHeaderBytes + records.readUInt32LE(start)
+    const rest = Buffer.concat([records.subarray(0, start), records.subarray(end)])
+    await expect(check(rest)).rejects.toMatchObject({ code: 'data-corrupt' })
+    start = end
   }
 })
 

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest'
 import { messageOf } from '../../../../src/base/errors/errors.js'
 import type { SnapshotCapture, SnapshotSource } from '../../../../src/consensus/driver/index.js'
-import { SnapshotStore } from '../../../../src/consensus/driver/snapshots/snapshot-store.js'
+import {
+  decodeSnapshotMetadata,
+  encodeSnapshotMetadata,
+  SnapshotStore,
+} from '../../../../src/consensus/driver/snapshots/snapshot-store.js'
 import { configurationOf } from '../../../../src/consensus/raft/index.js'
 import { MemoryFiles } from '../memory-files.js'
 
@@ -130,4 +134,12 @@ test('a snapshot that belongs to another member is rejected', async () => {
     memberId: 8n,
   })
   await expect(load(other)).rejects.toMatchObject({ code: 'data-directory-unusable' })
+})
+
+test('metadata of a later version is rejected, and not taken for damage', () => {
+  const bytes = encodeSnapshotMetadata({ index: 5, term: 2, configuration })
+  bytes[0]++
+  expect(() => decodeSnapshotMetadata(bytes)).toThrow(
+    expect.objectContaining({ code: 'data-directory-unusable' }),
+  )
 })

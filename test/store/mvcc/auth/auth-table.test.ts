@@ -65,3 +65,9 @@ test('only root may read a reversed range outside its permissions', () => {
   expect(read('root')).not.toThrow()
   expect(read('alice')).toThrow(withCode('permission-denied'))
 })
+
+test('a login gets no token if its user was removed or authentication was disabled meanwhile', () => {
+  expect(() => openTable().grantToken('alice', 'token')).not.toThrow()
+  expect(() => openTable().grantToken('removed', 'token')).toThrow(withCode('login-failed'))
+  expect(() => openTable(false).grantToken('alice', 'token')).toThrow(withCode('auth-not-enabled'))
+})
