@@ -1,3 +1,4 @@
+import { RaftLog } from '../../../src/consensus/raft/log.js'
 import { IdentityGate } from '../../../src/member/admission/identity-gate.js'
 import { PeerRejections } from '../../../src/member/peers/peer-rejections.js'
 import { patch, patchAll } from '../check/patch.js'
@@ -32,6 +33,8 @@ export const volumeBugs: readonly VolumeBug[] = [
     inject: () =>
       patchAll(
         () => openGate((identityGate) => !identityGate.isEmpty),
+        // Raft would otherwise notice that the logs differ.
+        () => patch(RaftLog.prototype, 'hasOtherVersionOf', () => () => false),
         // The introduction fails, and the member carries on.
         () =>
           patch(PeerRejections.prototype, 'onSecondCluster', () => () => {
