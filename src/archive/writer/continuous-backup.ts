@@ -15,6 +15,7 @@ import {
 } from '../format/index.js'
 import { isTargetUnavailable } from '../target/index.js'
 import { ArchiveWriter, type ArchiveWriterOptions } from './archive-writer.js'
+import { lagSince } from './lag.js'
 import { MergeTask } from './merge-task.js'
 import type { RecordFeed } from './record-feed.js'
 import { RecordWriter } from './record-writer.js'
@@ -79,6 +80,8 @@ export class ContinuousBackup implements BaseArchive {
   #records: RecordWriter | undefined
   /** Set while this member archives the records for a writer of an earlier release. */
   #assisted: { origin?: Origin | undefined } | undefined
+  /** Since when no writer has confirmed that every topic record is archived. */
+  #unconfirmedMs: number | undefined
   #baseRequest = new AbortController()
   #isRetaining = false
   /** A base that was stored while retention was running. */
@@ -131,17 +134,19 @@ export class ContinuousBackup implements BaseArchive {
     return this.#records
   }
 
-  status(): ArchiveStatus {
-    const keys = this.#writer.status()
+  /** @param correct amends the status of the keys, before that of the records is added */
+  status(correct?: (keys: ArchiveStatus) => ArchiveStatus): ArchiveStatus {
+    const { feed, clock } = this.#options
+    const own = this.#writer.status()
+    const keys = correct?.(own) ?? own
     const records = this.#records
-    if (records === undefined) {
-      const hasTopics = (this.#options.feed?.()?.partitions().length ?? 0) > 0
-      return { ...keys, records: hasTopics ? 'omitted' : 'none' }
-    }
+    const hasTopics = feed?.()?.mayHavePartitions()
+    if (records === undefined) return { ...keys, records: hasTopics ? 'omitted' : 'none' }
+    const unconfirmedLagMs = hasTopics ? lagSince(this.#unconfirmedMs, clock.nowMs()) : 0
     return {
       ...keys,
       records: this.#writesRecords ? 'writing' : 'standby',
-      lagMs: Math.max(keys.lagMs, records.lagMs),
+      lagMs: Math.max(keys.lagMs, records.lagMs, unconfirmedLagMs),
       gaps: keys.gaps + records.gaps,
       failures: keys.failures + records.failures,
     }
@@ -156,6 +161,17 @@ export class ContinuousBackup implements BaseArchive {
     const { lagMs } = this.#writer.status()
     if (lagMs > this.#options.configuration.intervalMs + maxKeyDelayMs) return undefined
     return this.#writer.origin ?? this.#assisted?.origin
+  }
+
+  /** Only a writer that has a leader knows which records are archived, so the others repeat its lag. */
+  #confirmRecords(members: readonly MemberStatus[], ownId: bigint, nowMs: number): void {
+    const writers = members.filter(
+      ({ archive, status }) => archive?.records === 'writing' && status?.leader,
+    )
+    const isWriter = writers.some(({ memberId }) => memberId === ownId)
+    const lagMs = isWriter ? 0 : writers[0]?.archive?.lagMs
+    if (lagMs === undefined) this.#unconfirmedMs ??= nowMs
+    else this.#unconfirmedMs = lagMs > 0 ? nowMs - lagMs : undefined
   }
 
   #assist(members: readonly MemberStatus[]): void {
@@ -253,6 +269,7 @@ export class ContinuousBackup implements BaseArchive {
     const { nodeId, leaderId } = store.getRaftStatus()
     const nowMs = clock.nowMs()
     if (leaderId !== 0n) this.#hadLeaderMs = nowMs
+    this.#confirmRecords(members, nodeId, nowMs)
     const current = currentWriter(members)
     if (isCandidate) this.#assist(members)
     const isStranded = current === undefined && writer.status().stranded

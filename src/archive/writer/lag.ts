@@ -1,6 +1,11 @@
 /** Older samples are thinned out beyond this, which makes the lag too high rather than too low. */
 const maxSamples = 1024
 
+/** Returns 0 only without `sinceMs`, because 0 means up to date. */
+export function lagSince(sinceMs: number | undefined, nowMs: number): number {
+  return sinceMs === undefined ? 0 : Math.max(1, Math.round(nowMs - sinceMs))
+}
+
 /** Measures the age of the oldest change that is not archived, from periodic samples. */
 export class Lag {
   #samples: { index: number; readonly atMs: number }[] = []
@@ -17,6 +22,6 @@ export class Lag {
 
   behindMs(archivedIndex: number, nowMs: number): number {
     const oldest = this.#samples.find(({ index }) => index > archivedIndex)
-    return oldest === undefined ? 0 : Math.max(1, Math.round(nowMs - oldest.atMs))
+    return lagSince(oldest?.atMs, nowMs)
   }
 }

@@ -23,6 +23,8 @@ export interface FedPage
 
 export interface RecordFeed {
   partitions(): readonly FedPartition[]
+  /** Also true until the partitions are known, which takes a quorum. */
+  mayHavePartitions(): boolean
   /** Resolves with whether any partition ends elsewhere than given, as soon as one does or after a while. */
   awaitChange(ends: ReadonlyMap<bigint, number>, signal: CancelSignal): Promise<boolean>
   /** Returns all that do. */

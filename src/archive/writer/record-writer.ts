@@ -10,6 +10,7 @@ import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import { type MergeTuning, mergeRecordRun, type Origin, RecordReader } from '../format/index.js'
 import type { Target } from '../target/index.js'
+import { lagSince } from './lag.js'
 import type { FedPartition, RecordFeed } from './record-feed.js'
 import { type RecordRunOptions, RecordRuns } from './record-run.js'
 import { TargetCalls } from './target-calls.js'
@@ -103,9 +104,7 @@ export class RecordWriter {
     if (partitions.length === 0) return 0
     if (partitions.some((each) => each.isOffline || !this.#continues(each)))
       this.#behindMs ??= clock.nowMs()
-    return this.#behindMs === undefined
-      ? 0
-      : Math.max(1, Math.round(clock.nowMs() - this.#behindMs))
+    return lagSince(this.#behindMs, clock.nowMs())
   }
 
   /**

@@ -34,7 +34,7 @@ export class BackupAhead {
   }
 
   /** A writer's status stays as it is, because its peers follow it. */
-  correct(status: ArchiveStatus): ArchiveStatus {
+  readonly correct = (status: ArchiveStatus): ArchiveStatus => {
     if (status.writing || this.#archivedRevision === 0) return status
     return { ...status, archivedRevision: this.#archivedRevision, lagMs: 0 }
   }

@@ -89,13 +89,13 @@ export class Backups {
 
   #report(): BackupReport {
     // Once this member is closing, peers take over instead of waiting for it.
-    const archive = this.#closing.signal.aborted ? undefined : this.#continuous?.status()
+    const continuous = this.#closing.signal.aborted ? undefined : this.#continuous
     return {
       lastBackupMs: this.#scheduled?.lastBackupMs,
       isFailing: this.#scheduled?.isBackupFailing,
       isEncrypted:
         this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
-      archive: archive && this.ahead?.correct(archive),
+      archive: continuous?.status(this.ahead?.correct),
     }
   }
 

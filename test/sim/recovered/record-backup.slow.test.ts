@@ -37,13 +37,17 @@ function retain(site: TopicSite, ms: number) {
   return site.call('alterConfig', wire.AlterTopicConfigRequest.create({ name: 'orders', config }))
 }
 
-function statusOf({ cluster }: TopicSite): string {
-  const reports = cluster.running.map((name) => ({
-    ...cluster.machine(name).port.services.statuses.own().archive,
-    name,
-    hasLeader: true,
-  }))
+function statusOf({ cluster }: TopicSite, reachable = cluster.running): string {
+  const reports = reachable.map((name) => {
+    const { archive, status } = cluster.machine(name).port.services.statuses.own()
+    return { ...archive, name, hasLeader: status.leader !== 0n }
+  })
   return describeArchive(summarizeArchive(reports)).join(', ')
+}
+
+function writerFirst(site: TopicSite): string[] {
+  const [, writer] = /writer: (\w+)/.exec(statusOf(site))
+  return [writer, ...site.names.filter((name) => name !== writer)]
 }
 
 function filesWith({ cluster }: TopicSite, text: string, kind = '-records-'): string[] {
@@ -207,6 +211,53 @@ test('the status is not up to date while records are missing, and appends do not
   expect(statusOf(site)).toMatch(/^up to date/)
   await site.loseAll()
   await site.expectRecords('first', 'second')
+})
+
+test.for(['the writer', 'a standby', 'a restarted standby that lacks archived keys'])(
+  'without a quorum, %s does not call the records up to date',
+  async (who) => {
+    const site = await archived(['first'], { names: 'abc' })
+    const { cluster } = site
+    const [survivor, ...lost] =
+      who === 'the writer' ? writerFirst(site) : writerFirst(site).reverse()
+    const restarts = who.includes('restarted')
+    if (restarts) {
+      await cluster.stop(survivor)
+      await put(cluster, await cluster.converged(), 'key', 'later')
+      await cluster.advance(3000)
+    }
+    for (const name of lost) cluster.kill(name)
+    if (restarts) await cluster.start(survivor)
+    else await cluster.advance(3000)
+    for (let round = 0; round < 20; round++) {
+      expect(statusOf(site)).toMatch(/^\d+ s behind/)
+      await cluster.advance(500)
+    }
+    site.launch(...lost)
+    await cluster.advance(15_000)
+    expect(statusOf(site)).toMatch(/^up to date/)
+    for (const name of site.names) expect(statusOf(site, [name])).not.toContain('behind')
+  },
+)
+
+test('a client that cannot reach the writer learns from the others that records are missing', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const [, ...others] = writerFirst(site)
+  site.cluster.bucket.rejects = (_, name) => name.includes('records')
+  await archive(site, 'second')
+  expect(statusOf(site, others)).toMatch(/^\d+ s behind/)
+  site.cluster.bucket.rejects = () => false
+  await site.cluster.advance(15_000)
+  expect(statusOf(site, others)).toMatch(/^up to date/)
+})
+
+test('a cluster without topics needs no writer to be up to date', async () => {
+  const site = await archived([], { names: 'abc' })
+  await site.delete()
+  await site.cluster.advance(settleMs)
+  for (const name of 'bc') site.cluster.kill(name)
+  await site.cluster.advance(settleMs)
+  expect(statusOf(site)).toMatch(/^up to date.*no writer/)
 })
 
 test('the status says if the backup omits records, without a problem', async () => {

@@ -74,6 +74,11 @@ export class BackupFeed {
     return partitions
   }
 
+  mayHavePartitions(): boolean {
+    const { revision, topics } = this.#broker.metadata
+    return revision === 0 || topics.size > 0
+  }
+
   async awaitChange(ends: ReadonlyMap<bigint, number>, signal: CancelSignal): Promise<boolean> {
     return (await this.#wait([...ends], signal)).length > 0
   }
