@@ -3,7 +3,7 @@ import { renameSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { entryPoint } from '../../support/member-process.js'
 import { prefix } from '../bystanders/bystanders.js'
-import { names, Operator } from '../bystanders/operator.js'
+import { names, Operator, patience } from '../bystanders/operator.js'
 import { Incident, runRecover, incidentTimeoutMs as timeout } from './incident.js'
 import { OwedRecords } from './owed-records.js'
 
@@ -43,6 +43,16 @@ test('a survivor that is one put behind keeps the put and the records', { timeou
   for (const name of names) await incident.recover(name)
   expect(await operator.run(`get ${prefix}late`)).toContain('kept')
   await records.expectContinued()
+
+  // The recovery page's remedy for partitions that ended up on one member.
+  for (const [at, name] of names.entries())
+    await operator.run(`topic reassign single ${name} --partition ${at}`)
+  const hosts = async () => {
+    const { partitions } = JSON.parse(await operator.run('topic describe single --json'))
+    return partitions.flatMap(({ replicas }) => replicas.map(({ name }) => name))
+  }
+  await expect.poll(hosts, patience).toEqual(names)
+  await records.expectKept()
 })
 
 test('the second of two survivors among five brings its partition', { timeout }, async () => {
