@@ -1,7 +1,7 @@
 const scopes = ['core', 'extended', 'all']
 
 /**
- * METASTORE_TEST_SCOPE divides the cases of the upgrade, compat and recovery suites between `.ci/run`
+ * METASTORE_TEST_SCOPE divides the cases of the upgrade and compat suites between `.ci/run`
  * (`core`) and `.ci/extended` (`extended`). `core` also leaves out every `*.rare.test.ts`. By
  * default, everything runs.
  */

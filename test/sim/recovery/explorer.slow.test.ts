@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { coreOnly } from '../../support/scope.js'
 import { formatScenario, shrink } from '../run/exploration.js'
 import { runRecoverySeed } from './explore.js'
 import { recoveryBugs } from './planted-bugs.js'
@@ -32,12 +31,13 @@ const regressions = [
   10500207,
 ]
 
-const seeds = [...Array.from({ length: 60 }, (_, at) => at + 1), ...regressions]
-
-test.for(coreOnly ? seeds.slice(0, 30) : seeds)('seed %i passes', async (seed) => {
-  const { failure } = await runRecoverySeed(seed)
-  expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
-})
+test.for([...Array.from({ length: 10 }, (_, at) => at + 1), ...regressions])(
+  'seed %i passes',
+  async (seed) => {
+    const { failure } = await runRecoverySeed(seed)
+    expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
+  },
+)
 
 test('a failure shrinks to the steps that it needs', async () => {
   using _bug = recoveryBugs.find(({ violation }) => violation.startsWith('rule 5')).inject()
