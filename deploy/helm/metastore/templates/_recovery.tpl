@@ -3,8 +3,8 @@
 - sh
 - -c
 - |
-  echo 'Recovery mode. In this pod, run "metastore recover", and then "touch start" to start the member.'
   trap 'exit 0' TERM
+  echo 'Recovery mode. In this pod, run "metastore recover", and then "touch start" to start the member.'
   until rm start 2>/dev/null; do sleep 1; done
   exec metastore "$@"
 - sh
