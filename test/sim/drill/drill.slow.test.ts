@@ -67,6 +67,10 @@ test.for(samples)('the data survives %j', async (sample) => {
   expect(records > 0).toBe(sample.hasTopic === true)
 })
 
+test('the data survives a recovery from a member that crashed before it stored its commit index', async () => {
+  expect((await runDrillSeed(148096163)).keys).toBeGreaterThan(0)
+})
+
 test('the drill finds a status that passes too early', async () => {
   using _bug = vi.spyOn(RecoveryCheck.prototype, 'problems').mockReturnValue([])
   await expect(drill(1, { steps: ['restore', total], ...slow })).rejects.toThrow(

@@ -15,7 +15,10 @@ import type { Kept, Workload } from './workload.js'
 export async function recoverElsewhere(site: Site, workload: Workload): Promise<void> {
   const { cluster } = site
   const former = [...new Set([site.pick(site.names), ...site.names])]
-  const local = site.below(2) === 0 ? await workload.heldBy(former[0]) : undefined
+  const held = site.below(2) === 0 ? await workload.heldBy(former[0]) : undefined
+  // After a crash, the stored commit index may lack the last writes. The other voters could have
+  // given their revisions to other writes, so a watch that resumes from one is canceled.
+  const local = held && { ...held, isCompacted: former.length > 1 }
   const names = site.settings.moveAll(former)
   site.note(`${former} move to ${names}, ${local ? 'with' : 'without'} their volumes`)
   for (const [at, name] of former.entries()) {
@@ -68,7 +71,7 @@ async function seed(site: Site, workload: Workload, name: string, local?: Kept):
   const sources = local ? [local, backup] : [backup]
   return {
     revision: Math.max(...sources.map(({ revision }) => revision)),
-    isCompacted: plan.source !== 'local',
+    isCompacted: plan.source !== 'local' || local.isCompacted,
     hasRecord: (record) => sources.some(({ hasRecord }) => hasRecord(record)),
   }
 }
