@@ -39,10 +39,17 @@ async function secondCluster(name: string, url?: string) {
       const { code, output } = await runRecover(folders.path(name), '--yes', ...flags)
       expect([code, output]).toEqual([0, expect.stringContaining('is ready to start')])
     },
-    /** @param absent are the members of its source, which a smaller cluster must remove to pass the check */
-    async expectSelfRestoring(absent: readonly string[] = []) {
+    /** @param isSmaller whether it has fewer members than its source, and must remove those that the status names */
+    async expectSelfRestoring(isSmaller = false) {
       const member = await start()
-      for (const each of absent) await shows(`member remove ${each}`, 'Removed')
+      if (isSmaller) {
+        // A copy has its source's name until it publishes its own, so it may count as that member.
+        const missing = /still missing: ((?:a, )?b, c)\b/
+        const status = await folders.as('admin', 'status')
+        expect(status).toMatch(missing)
+        for (const each of missing.exec(status)[1].split(', '))
+          await shows(`member remove ${each}`, 'Removed')
+      }
       await shows(`put own written-by-${name}`, 'OK')
       await shows(`export own --from ${url}`, `written-by-${name}`)
       await member.kill()
@@ -79,7 +86,7 @@ test('a rehearsal, a clone and a new cluster leave every cluster able to restore
   const clone = await secondCluster('u', newS3Url())
   cpSync(path('a/data'), clone.folders.path('u/data'), { recursive: true })
   await clone.recover('--from', 'local')
-  await clone.expectSelfRestoring(names)
+  await clone.expectSelfRestoring(true)
 
   const rebuilt = await secondCluster('v', newS3Url())
   await rebuilt.recover(...source)
