@@ -353,7 +353,7 @@ export class Topics {
       healer: startHealer({ store, clock, capacity, warnings, brokers, metadata: broker.metadata }),
       sweeper: startSweeper({ store, clock, warnings, metadata }),
       resizer: new Resizer({ store, clock, capacity, warnings, brokers, metadata, health }),
-      readiness: new Readiness({ store, clock, capacity, broker, brokers }),
+      readiness: new Readiness({ store, clock, capacity, broker, brokers, sources }),
       changes: new TopicChanges({ store, clock, counts, capacity, broker, brokers, catalog }),
       partitions: new PartitionCalls({ broker, clock, refresh, memory: store.budget.responses }),
     }

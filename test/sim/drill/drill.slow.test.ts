@@ -67,8 +67,11 @@ test.for(samples)('the data survives %j', async (sample) => {
   expect(records > 0).toBe(sample.hasTopic === true)
 })
 
-test('the data survives a recovery from a member that crashed before it stored its commit index', async () => {
-  expect((await runDrillSeed(148096163)).keys).toBeGreaterThan(0)
+test.for([
+  ['a recovery from a member that crashed before it stored its commit index', 148096163],
+  ['the replacement of every volume directly after a recovery', 137722285],
+])('the data survives %s', async ([, seed]) => {
+  expect((await runDrillSeed(seed)).keys).toBeGreaterThan(0)
 })
 
 test('the drill finds a status that passes too early', async () => {

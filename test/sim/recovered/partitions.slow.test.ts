@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { put, read } from '../scenarios/requests.js'
 import { bucketUrl } from '../world/bucket.js'
 import { backupFlags, settleMs } from './site.js'
-import { TopicSite } from './topic-site.js'
+import { recordFlags, TopicSite } from './topic-site.js'
 
 test.for([[], ['--engine=memory', '--wal-dir=/wal/member']].map((flags) => ({ flags })))(
   'machines with new names and addresses bring their partitions: $flags',
@@ -46,6 +46,42 @@ test('two replicas of three need not wait for the third, and the longer log wins
   await site.join('b')
   await site.cluster.converged()
   await site.expectRecords('one', 'two')
+})
+
+test('the last member to join is ready only once the held partitions have their replicas', async () => {
+  const site = await TopicSite.open({ flags: recordFlags, replicas: 3 })
+  const { cluster } = site
+  const awaited = (name: string) =>
+    cluster.complete(cluster.machine(name).port.services.work.topics.awaitedReplicas())
+  await site.append('one')
+  await cluster.advance(settleMs)
+  site.killAll()
+  for (const name of 'bc') cluster.wipeDisk(name)
+  await site.bringBack('ab')
+  await cluster.advance(settleMs)
+  expect(await awaited('b')).toBeUndefined()
+
+  cluster.bucket.readError = (name) => (name.includes('records') ? 'backup-unreachable' : undefined)
+  await site.bringBack('c')
+  await cluster.advance(settleMs)
+  expect(await awaited('c')).toContain('partitions left to copy: 3')
+  for (const name of 'ab') expect(await awaited(name)).toBeUndefined()
+
+  // Even if every member restarts meanwhile, one is ready for key-value clients.
+  for (const name of 'abc') await cluster.stop(name)
+  site.launch('b', 'c')
+  expect(await awaited(await cluster.converged())).toBeUndefined()
+  site.launch('a')
+  const leader = await cluster.converged()
+  expect(await awaited('a')).toBeUndefined()
+
+  cluster.bucket.readError = () => undefined
+  const follower = leader === 'c' ? 'b' : 'c'
+  for (let steps = 0; await awaited(follower); steps++) {
+    expect(steps).toBeLessThan(3000)
+    await cluster.advance(20)
+  }
+  expect(await site.readTopic(follower)).toEqual({ records: ['one'], replicas: 3 })
 })
 
 test('going back in time takes the earlier records from the disks, and never the later ones', async () => {

@@ -13,6 +13,7 @@ import {
 } from '../metadata/metadata-schema.js'
 import { findLosses, healTopic } from '../placement/healer.js'
 import { ReplicaLimits } from '../placement/replica-limits.js'
+import type { RecoverySources } from '../recovery/sources.js'
 import { within } from '../within.js'
 
 const timeoutMs = 3_000
@@ -22,6 +23,7 @@ const stillStarting = 'partition replicas are still starting'
 interface ReadinessOptions extends Pick<BrokerContext, 'store' | 'clock' | 'capacity'> {
   readonly broker: LocalBroker
   readonly brokers: Brokers
+  readonly sources: Pick<RecoverySources, 'absent'>
 }
 
 /**
@@ -122,7 +124,7 @@ export class Readiness {
     const canTake =
       store.allMembersRun(regrowthVersion) &&
       new ReplicaLimits({ store, metadata, capacity }).roomOn(memberId) > 0
-    let count = 0
+    let count = this.#countHolds()
     for (const topic of metadata.topics.values()) {
       const { replicationFactor, partitions, moves } = topic
       const isEnlisted = metadata.brokers.has(memberId) || replicationFactor > metadata.brokers.size
@@ -138,6 +140,18 @@ export class Readiness {
     }
     this.#mayAwaitGrowth = count > 0
     return count
+  }
+
+  /**
+   * A held partition resumes with one replica, so the last member to join a recovery waits for it.
+   * An earlier one would block the machines still to come. The leader stays ready for key-value
+   * clients, because a hold can outlast an outage of the backup.
+   */
+  #countHolds(): number {
+    const { store, broker, sources } = this.#options
+    if (!this.#startedWithoutReplicas || sources.absent().length > 0) return 0
+    if (store.getRaftStatus().state === 'leader') return 0
+    return broker.coordinator.waiting.partitions.length
   }
 
   /** Counts the replicas that have been damaged since startup, and that running brokers can rebuild. */
