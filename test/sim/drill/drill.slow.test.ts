@@ -70,6 +70,7 @@ test.for(samples)('the data survives %j', async (sample) => {
 test.for([
   ['a recovery from a member that crashed before it stored its commit index', 148096163],
   ['the replacement of every volume directly after a recovery', 137722285],
+  ['a total loss before the records of held partitions are archived', 200361510],
 ])('the data survives %s', async ([, seed]) => {
   expect((await runDrillSeed(seed)).keys).toBeGreaterThan(0)
 })

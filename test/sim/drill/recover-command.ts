@@ -61,11 +61,12 @@ export async function recoverEach(
 async function seed(site: Site, workload: Workload, name: string, local?: Kept): Promise<Kept> {
   const backup = await readArchived(site, workload)
   const plan = await runRecover(site, name)
+  const isHeld: Kept['isHeld'] = (record) => !backup.hasRecord(record)
   // Until a recovered cluster has a snapshot, the backup has another history and awaits that cluster.
   if (backup.isPrevious && ['choose', 'join'].includes(plan.action)) {
     const from = local && site.below(2) === 0 ? 'local' : 'backup'
     expectAction(name, await runRecover(site, name, { from }), 'seed')
-    return from === 'local' ? local : backup
+    return from === 'local' ? { ...local, isHeld } : backup
   }
   expectAction(name, plan, 'seed')
   const sources = local ? [local, backup] : [backup]
@@ -73,6 +74,7 @@ async function seed(site: Site, workload: Workload, name: string, local?: Kept):
     revision: Math.max(...sources.map(({ revision }) => revision)),
     isCompacted: plan.source !== 'local' || local.isCompacted,
     hasRecord: (record) => sources.some(({ hasRecord }) => hasRecord(record)),
+    isHeld,
   }
 }
 

@@ -19,8 +19,8 @@ interface Appended {
   readonly partition: number
   readonly offset: number
   readonly text: string
-  /** When it was acknowledged. */
-  readonly atMs: number
+  /** Since when a backup can copy it: its acknowledgement, or the end of its partition's hold. */
+  atMs: number
 }
 
 /** What must survive a procedure that gives up the newest writes. */
@@ -29,6 +29,8 @@ export interface Kept {
   /** Whether watchers lose the history. */
   readonly isCompacted: boolean
   hasRecord(record: Appended): boolean
+  /** Whether a backup lacks the record until its partition resumes. Default: none does. */
+  isHeld?(record: Appended): boolean
 }
 
 /** Writes and watches keys as a restricted user, appends records, and remembers what was acknowledged. */
@@ -108,7 +110,7 @@ export class Workload {
   }
 
   /** Gives up all other writes. Call it while no member is running. */
-  acceptLoss({ revision, isCompacted, hasRecord }: Kept): void {
+  acceptLoss({ revision, isCompacted, hasRecord, isHeld }: Kept): void {
     this.lostMs = this.#site.cluster.clock.nowMs()
     this.keptRevision = revision
     this.#probes.expectNewCluster()
@@ -118,6 +120,7 @@ export class Workload {
     }
     this.#keys = new Map([...this.#keys].filter(([, written]) => written <= revision))
     this.#records = this.#records.filter(hasRecord)
+    for (const record of this.#records) if (isHeld?.(record)) record.atMs = Infinity
   }
 
   /** Runs `topic accept-loss` wherever an error recommends it, until every partition can be read. */
@@ -183,7 +186,11 @@ export class Workload {
     const text = `r${this.#count++}`
     const request = AppendRequest.create({ topic, partition, records: [bytes(text)] })
     const { baseOffset: offset } = await this.#site.servicesOf().topics.append(request, {})
-    this.#records.push({ partition, offset, text, atMs: this.#site.cluster.clock.nowMs() })
+    const atMs = this.#site.cluster.clock.nowMs()
+    for (const record of this.#records) {
+      if (record.partition === partition) record.atMs = Math.min(record.atMs, atMs)
+    }
+    this.#records.push({ partition, offset, text, atMs })
   }
 
   /** Returns the records by offset. */

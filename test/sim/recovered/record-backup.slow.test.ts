@@ -103,6 +103,27 @@ test('a total loss while partitions wait takes them from the timeline before', a
   await site.expectRecords('first')
 })
 
+test('the status is up to date only once the records that a disk brought back are archived', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const { cluster } = site
+  cluster.bucket.isUnreachable = () => true
+  await site.append('second')
+  site.killAll()
+  cluster.bucket.isUnreachable = () => false
+  await site.bringBack('ab')
+  await cluster.advance(settleMs)
+  expect(await site.problems()).toContain('partitions-waiting')
+  expect(statusOf(site)).toContain('behind')
+
+  await site.bringBack('c')
+  for (let steps = 0; !statusOf(site).includes('up to date'); steps++) {
+    expect(steps).toBeLessThan(3000)
+    await cluster.advance(20)
+  }
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
+
 test('the backup outranks a witness on an old disk', async () => {
   const site = await archived(['first'], { names: 'abc' })
   const machine = site.cluster.machine('b')
