@@ -5,6 +5,8 @@ import type { Plan } from '../format/index.js'
 export const maxCopiedBytes = 32 * 1024 * 1024
 /** For the saved key index, and the tables that LevelDB is merging. */
 const overhead = 1.3
+/** The first WAL segment is preallocated. On a small disk, it is an eighth of the free space. */
+const maxLogBytes = 4 * 1024 * 1024
 
 export interface RestoreSizes {
   /** The memory engine saves its rows in a file, and takes no write without room for the next one. Default: `level`. */
@@ -26,9 +28,10 @@ export function restoreSpaceBytes(
   const copiedBytes = engine === 'memory' ? 2 * stateBytes : Math.min(stateBytes, maxCopiedBytes)
   // Two snapshots are kept.
   const olderBytes = engine === 'memory' ? stateBytes : 0
+  const logBytes = Math.min(stateBytes / 4, maxLogBytes)
   return Math.max(
     Math.ceil(overhead * stateBytes) + copiedBytes + recordsBytes,
-    writableDiskBytes(stateBytes, olderBytes + recordsBytes + usedBytes, {
+    writableDiskBytes(stateBytes, olderBytes + logBytes + recordsBytes + usedBytes, {
       isStoredAsSnapshots: engine === 'memory',
     }) - usedBytes,
   )

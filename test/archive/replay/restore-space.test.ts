@@ -7,11 +7,12 @@ import { SimulatedDisk } from '../../sim/simulated-disk.js'
 import { seededRandom } from '../../support/seeded-random.js'
 
 const mebibyte = 2 ** 20
-const logBytes = 64 * 1024
+const smallFilesBytes = 64 * 1024
 
 describe.each(['level', 'memory'] as const)('the estimate for the %s engine', (engine) => {
   test.each([
     [2, 0],
+    [16, 0],
     [64, 0],
     [200, 0],
     [8000, 0],
@@ -23,7 +24,11 @@ describe.each(['level', 'memory'] as const)('the estimate for the %s engine', (e
     const clock = new SimulatedClock()
     const disk = new SimulatedDisk(clock, seededRandom(1))
     disk.capacityBytes = restoreSpaceBytes({ bases: [] }, { engine, peakBytes, recordsBytes })
-    vi.spyOn(disk, 'usedBytes', 'get').mockReturnValue(peakBytes + recordsBytes + logBytes)
+    const restoredBytes = peakBytes + recordsBytes
+    // The first WAL segment takes an eighth of the free space, up to 4 MiB.
+    const logBytes = Math.min((disk.capacityBytes - restoredBytes) / 8, 4 * mebibyte)
+    const usedBytes = restoredBytes + logBytes + smallFilesBytes
+    vi.spyOn(disk, 'usedBytes', 'get').mockReturnValue(usedBytes)
     // Reserves count whether or not they have been written.
     using _unwritten = vi.spyOn(DiskReserve.prototype, 'grow').mockResolvedValue(undefined)
     const guard = await clock.complete(

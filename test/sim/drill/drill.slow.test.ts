@@ -71,6 +71,7 @@ test.for([
   ['a recovery from a member that crashed before it stored its commit index', 148096163],
   ['the replacement of every volume directly after a recovery', 137722285],
   ['a total loss before the records of held partitions are archived', 200361510],
+  ['a restore onto a small volume, of which the first WAL segment takes a share', 5000032],
 ])('the data survives %s', async ([, seed]) => {
   expect((await runDrillSeed(seed)).keys).toBeGreaterThan(0)
 })
