@@ -56,8 +56,10 @@ function reportedProblems(observations: readonly Observation[], nowMs: number): 
     reporting.find(({ member, status }) => status?.leader === member.id) ??
     reporting.find(({ status }) => status?.leader) ??
     reporting[0]
-  // The others learn of a writer's progress late.
-  const writer = reporting.find(({ details }) => details?.archive?.writing)
+  // The others learn of a writer's progress late, but one that has just started knows no more.
+  const writer = reporting.find(
+    ({ details }) => details?.archive?.writing && details.archive.archivedRevision > 0,
+  )
   const judgeOf = (id: string) => {
     if (id === 'backup-behind') return writer
     return id.startsWith('partitions-') ? counter : undefined

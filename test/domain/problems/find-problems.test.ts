@@ -20,6 +20,13 @@ const noSpace = { errors: ['memberID:1 alarm:NOSPACE '], dbSize: 100, dbSizeQuot
 const offline = (detail: string) => ({
   problems: { descriptions: [], findings: [problem('partitions-offline', detail)] },
 })
+const writer = (archivedRevision: number) => ({
+  archive: ArchiveStatus.create({ writing: true, archivedRevision }),
+  problems: { descriptions: [], findings: [] },
+})
+const unarchived = {
+  problems: { descriptions: [], findings: [problem('backup-behind', 'no snapshot yet')] },
+}
 const overdue = (overdue: boolean) => ({ backups: { failing: false, overdue } })
 
 test.each([
@@ -55,6 +62,16 @@ test.each([
   [
     'a lagging archive',
     [observed(1, {}, { archive: ArchiveStatus.create({ writing: true, lagMs: 61_000 }) })],
+    ['backup-behind'],
+  ],
+  [
+    "a standby that has yet to learn of the writer's progress",
+    [observed(1, {}, writer(7)), observed(2, {}, unarchived), observed(3)],
+    [],
+  ],
+  [
+    'a missing snapshot while a restarted writer is still reading the archive',
+    [observed(1, {}, writer(0)), observed(2, {}, unarchived), observed(3)],
     ['backup-behind'],
   ],
 ])('judges %s', (_, observations, expected) => {
