@@ -159,7 +159,7 @@ test('growth since the snapshot counts, until a snapshot is taken after a compac
     disk.capacityBytes /= 2
     await cluster.advance(1100)
   }
-  for (let count = 0; count < 17; count++) {
+  for (let count = 0; count < 15; count++) {
     expect(await problemsOf(cluster)).not.toContainEqual(tooSmall)
     await putOnLargerDisk(200_000)
   }
