@@ -93,6 +93,10 @@ export async function expectSafeDeploys(endpoint: string, mains: string[] = []):
       await allServe('two')
       for (const port of ports)
         expect(readFileSync(`${folder.path}/${port}`, 'utf8')).toContain('"two"')
+      // The next change deletes the verdict key, without which a queued 0.8.0 would try this one.
+      await waitFor('every instance to see the rejection', async () =>
+        (await client.list('live/')).every(({ key }) => !key.includes('/queue/')),
+      )
     }
     await deploy('two', 0, 'current')
     await waitFor(
