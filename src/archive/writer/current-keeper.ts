@@ -103,7 +103,12 @@ export class CurrentKeeper {
       last?.record.timeline === timeline &&
       atMs - last.atMs < maxAbsenceMs &&
       !last.record.passedOver.includes(current?.timeline ?? '')
-    const holds = current?.timeline === timeline || neverStopped
+    // Any other record may belong to an archive that was mounted over the one that this writer held.
+    const namesCopy = timelines.some(
+      (each) => unforkedId(each) === current?.timeline && succeeds(each, timeline),
+    )
+    const takesBack = neverStopped && (namesCopy || current?.damage !== undefined)
+    const holds = current?.timeline === timeline || takesBack
     const takesOver = !latestTimelines(catalogue).some(isRival) || wasDeleted || holds
     const passedOver = timelines.map(unforkedId).filter((id) => id !== timeline)
     // A record without a timeline changes no restore, but gives the operator a file to delete.

@@ -153,6 +153,20 @@ test.each(['restored', 'forced'])(
   },
 )
 
+test.each([
+  ['names a timeline', { timeline: id('1'), passedOver: [] }],
+  ['is undecided', { passedOver: [] }],
+])('a running cluster leaves the record of a newly mounted archive that %s', async (_, record) => {
+  const archive = new Archive()
+  const second = await archive.begin('2', 10)
+  await second()
+  await archive.begin('1', 1)
+  await writeCurrent(archive, record)
+  expect([await second(), await readCurrent(archive)]).toEqual(['1', record])
+  await archive.delete(currentKey)
+  expect([await second(), await archive.found()]).toEqual([undefined, '2'])
+})
+
 const contenders = [
   ['restored', 'b'],
   ['behind', 'a'],

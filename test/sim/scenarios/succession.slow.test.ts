@@ -43,6 +43,28 @@ test('a cluster that started empty reports it, also after a restart, until the r
   expect(await problemsOf(cluster)).not.toContain('backup-not-current')
 })
 
+test.each([{ isUsed: false }, { isUsed: true }])(
+  'a cluster that started empty does not take over a backup that is mounted later: %j',
+  async ({ isUsed }) => {
+    const cluster = await start()
+    const { objects } = cluster.bucket
+    lose(cluster)
+    const unmounted = new Map(objects)
+    objects.clear()
+    await cluster.start('a', ['--restore-if-empty'])
+    if (isUsed) await put(cluster, 'a', 'key', 'new')
+    await cluster.advance(settleMs)
+    objects.clear()
+    for (const [key, bytes] of unmounted) objects.set(key, bytes)
+    await cluster.advance(3 * settleMs)
+    expect(await problemsOf(cluster)).toContain('backup-unused')
+    lose(cluster)
+    await cluster.start('a', ['--restore-if-empty'])
+    const { kvs } = await cluster.complete(cluster.store('a').range({ key: Buffer.from('key') }))
+    expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual(['old'])
+  },
+)
+
 test.each([
   { isBehind: false, earlierStarts: 0 },
   { isBehind: false, earlierStarts: 2 },
