@@ -1,4 +1,7 @@
-import { expect, onTestFailed, onTestFinished } from 'vitest'
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, onTestFailed, onTestFinished, vi } from 'vitest'
+import { read } from '../../docs/pages.js'
 import { hostFlags } from '../../support/hosts.js'
 import { type BackupSetup, createCluster, sourced } from '../../support/init-cluster.js'
 import { entryPoint } from '../../support/member-process.js'
@@ -86,20 +89,55 @@ export class Operator {
     return member
   }
 
-  /** Follows "Upgrade one member at a time". Every member runs the current build afterwards. */
-  async restartEach(bystanders: Bystanders): Promise<void> {
-    await this.run(`snapshot save ${this.folders.path('backup.db')}`)
+  /**
+   * Runs the commands of "Upgrade one member at a time". Every member runs the current build
+   * afterwards. Returns the problems that were reported after each member.
+   */
+  async restartEach(bystanders: Bystanders): Promise<string[][]> {
+    const { path } = this.folders
+    const problems: string[][] = []
+    await this.run(upgradeStep(1).command)
+    await this.run(`snapshot save ${path('backup.db')}`)
+    await this.untilPasses(upgradeStep(2).command)
     for (const name of names) {
       await bystanders.excusing(cutWatch, async () => {
         expect(await this.member(name).stop('SIGTERM', patience.timeout)).toMatchObject({ code: 0 })
       })
-      await this.startMember(name)
-      await this.untilPasses('status')
+      const { pid } = await this.launch(name)
+      // These members share a machine.
+      const probe = [entryPoint, ...upgradeStep(5).command.split(' '), `--pid=${pid}`]
+      await vi.waitFor(() => promisify(execFile)(process.execPath, probe), patience)
+      problems.push(await this.#untilExpectedProblems(upgradeStep(6)))
       await bystanders.reconnected()
     }
+    await this.untilPasses(upgradeStep(8).command)
+    return problems
+  }
+
+  /** Waits until the step's command passes, and reports only problems that the step names. */
+  #untilExpectedProblems({ command, text }: ReturnType<typeof upgradeStep>): Promise<string[]> {
+    return vi.waitFor(async () => {
+      const { code, out, err } = await runLine(
+        command,
+        sourced('sh', this.folders.path('admin/env')),
+      )
+      const ids = [...(out + err).matchAll(/(?:warning|critical): .* \((.+)\)$/gm)].map(
+        ([, id]) => id,
+      )
+      expect(code, out + err).toBe(0)
+      for (const id of ids) expect(text, out + err).toContain(`\`${id}\``)
+      return ids
+    }, patience)
   }
 
   async untilPasses(line: string): Promise<void> {
     await expect.poll(() => this.run(line), patience).toBeDefined()
   }
+}
+
+/** A numbered step of the upgrade page, and the arguments of its `metastore` command. */
+function upgradeStep(number: number) {
+  const lines = read('docs/operations/upgrade.md').split('\n')
+  const text = lines.find((line) => line.startsWith(`${number}. `))
+  return { text, command: /`(?:sudo )?metastore (.+?)`/.exec(text)[1] }
 }

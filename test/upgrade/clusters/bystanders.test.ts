@@ -1,4 +1,4 @@
-import { test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Bystanders } from '../../cluster/bystanders/bystanders.js'
 import { Operator } from '../../cluster/bystanders/operator.js'
 import { releasedBuild } from './mixed-cluster.js'
@@ -7,6 +7,7 @@ import { latestRelease } from './tested-releases.js'
 test("a rolling upgrade from the latest release does not disturb other people's clients", async () => {
   const operator = await Operator.start((await releasedBuild(latestRelease.commit)).entryPoint)
   const bystanders = await Bystanders.start(operator.access)
-  await operator.restartEach(bystanders)
+  const problems = await operator.restartEach(bystanders)
+  expect(problems.slice(0, 2)).toEqual([['mixed-releases'], ['mixed-releases']])
   await bystanders.expectUndisturbed('a rolling upgrade')
 })
