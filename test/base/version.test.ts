@@ -7,7 +7,18 @@ test('the compiled-in version matches package.json', () => {
 })
 
 test('versions are compared numerically by component', () => {
-  const ascending = ['unknown', '0.1.0', '0.1.9', '0.1.10', '0.2.0', '1.0.0', '3.7.1', '3.10.0']
+  const ascending = [
+    'unknown',
+    '0.1.0',
+    '0.1.9',
+    '0.1.10',
+    '0.9.0',
+    '0.10.0',
+    '1.0.0',
+    '3.7.1',
+    '3.10.0',
+    '10.0.0',
+  ]
   for (const [at, version] of ascending.entries()) {
     expect(ascending.filter((other) => isOlder(other, version))).toEqual(ascending.slice(0, at))
   }

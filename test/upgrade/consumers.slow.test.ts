@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import { isOlder } from '../../src/base/version.js'
 import { compile, recordedConsumer } from './consumers.js'
 import { releases } from './releases.js'
 
@@ -28,7 +29,7 @@ function isDocumented(label: string, version: string): boolean {
   // Any release can add error codes.
   if (label === 'use ErrorCode') return true
   return Object.entries(documented)
-    .filter(([since]) => version.localeCompare(since, 'en', { numeric: true }) < 0)
+    .filter(([since]) => isOlder(version, since))
     .some(([, patterns]) => patterns.some((pattern) => pattern.test(label)))
 }
 
