@@ -27,6 +27,10 @@ const minLifetimeMs = 8 * 24 * hourMs
 const maxCertificates = 20
 const maxNameLength = 64
 
+export function describeCertificateOf(client: string): string {
+  return `the certificate of client ${JSON.stringify(client.slice(0, maxNameLength))}`
+}
+
 /**
  * The expiring or expired certificates that clients have used in the last hour. One is left out
  * sooner if its user has connected with a later one, and nobody uses it any more.
@@ -60,8 +64,7 @@ export class ExpiringClients {
       if (nowMs - seenMs > hourMs || (renewal === 'seen' && connections === 0)) return []
       const left = Math.floor((untilMs - nowMs) / 1000)
       const when = left > 0 ? `expires in ${formatSeconds(left)}` : 'has expired'
-      const client = JSON.stringify(name.slice(0, maxNameLength))
-      return problem('client-certificate-expiring', `the certificate of client ${client} ${when}`)
+      return problem('client-certificate-expiring', `${describeCertificateOf(name)} ${when}`)
     })
   }
 

@@ -33,6 +33,7 @@ export interface Problem {
   readonly remedy: string
 }
 
+/** Every user may read `detail`. If it names a key, a topic or a user, add a rule to `hidden-names.ts`. */
 export function problem(id: ProblemId, detail: string): Problem {
   const { severity, title, remedy } = problemKinds[id]
   return { id, severity, title, detail, remedy }

@@ -14,6 +14,9 @@ export interface Replacement {
   readonly mayBeRemoved?: boolean
 }
 
+/** What follows it in a line of {@link Wait.missing} names topics, so only the log shows it. */
+export const recordLossClause = '; joining gives up '
+
 export interface Wait {
   readonly kind: 'wait'
   readonly reason: string

@@ -11,7 +11,7 @@ import type { Startup } from '../startup.js'
 import { hasOnlyCopy, type Start } from '../startup.js'
 import { canServe, type StartFacts } from './facts.js'
 import { peersWithData } from './find-members.js'
-import { awaitResponses, type Wait } from './start-plan.js'
+import { awaitResponses, recordLossClause, type Wait } from './start-plan.js'
 
 /** Most starts are decided sooner, and so open their ports only when they can serve. */
 const listenAfterMs = 5000
@@ -92,7 +92,7 @@ export class Waiting {
   }
 }
 
-/** Anyone may read the result, so it has neither paths nor the backup's errors. */
+/** Anyone may read the result, so it has no paths, topic names or backup errors. */
 export function waitProblem(
   { reason, missing, hint }: Wait,
   { flags, archive }: Pick<StartFacts, 'flags'> & Partial<Pick<StartFacts, 'archive'>>,
@@ -111,7 +111,8 @@ export function waitProblem(
       (rest, [secret, shown]) => (secret ? rest.replaceAll(secret, shown) : rest),
       text.replace(ownCommand, `${anyRecoverCommand}$1 (the exact command is in the member's log)`),
     )
-  const obstacles = missing.length > 0 ? ` (${redact(missing.join('; '))})` : ''
+  const lines = missing.map((line) => line.split(recordLossClause)[0])
+  const obstacles = missing.length > 0 ? ` (${redact(lines.join('; '))})` : ''
   return {
     ...problem('member-waiting', `member ${flags.name} is starting: ${reason}${obstacles}`),
     // No full stop is added, because a hint may end with a command.

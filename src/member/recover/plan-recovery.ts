@@ -18,6 +18,7 @@ import {
   isSameHistory,
 } from '../ancestry/compare.js'
 import { mayBeRecoveredSince } from '../ancestry/infer.js'
+import { recordLossClause } from '../decide/start-plan.js'
 import {
   type Copy,
   chosenSeed,
@@ -276,7 +277,7 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   if (givesUp.length === 0 || hasConsent || waivesLocal(facts)) return { ...join, givesUp }
   return stop(
     'choose',
-    `this member may have ${hasWrites ? 'topic records' : 'writes'} that the cluster of member ${name} lacks${records.map((loss) => `; joining gives up ${loss}`).join('')}`,
+    `this member may have ${hasWrites ? 'topic records' : 'writes'} that the cluster of member ${name} lacks${records.map((loss) => recordLossClause + loss).join('')}`,
     [
       `to join it, and set the local data aside: ${command} --from cluster`,
       `to keep the local data instead, stop every member and run: ${command} --from local`,

@@ -34,3 +34,11 @@ test("leaves paths, the backup's errors and the recover command to the log", () 
     "Run: metastore recover --config-file FILE (the exact command is in the member's log)",
   )
 })
+
+test('leaves the topics that joining would cost to the log', () => {
+  const lacks = 'this member may have topic records that the cluster of member b lacks'
+  const missing = [`${lacks}; joining gives up any records in orders/0-2`, 'c: is down']
+  expect(waitProblem({ ...wait, missing }, { flags }).detail).toBe(
+    `member a is starting: cannot join a cluster (${lacks}; c: is down)`,
+  )
+})

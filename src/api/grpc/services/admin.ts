@@ -1,10 +1,13 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import { prefixEnd } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
+import { topicsFolder } from '../../../domain/keys/topic-names.js'
+import { type Reader, withoutHiddenNames } from '../../../domain/problems/hidden-names.js'
 import { type Route, unary } from '../../../net/rpc/method.js'
 import type { CallerOptions, Store } from '../../../store/store.js'
 import { AdminService } from '../../../wire/generated/services.js'
-import { GetClusterStatusResponse, MemberStatus } from '../../../wire/index.js'
+import { GetClusterStatusResponse, MemberStatus, type Problems } from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
 
 /** Provides member statuses. Each member reports its own. */
@@ -33,11 +36,13 @@ export const statusTimeoutMs = 1000
 export function adminRoutes(options: AdminOptions): Route[] {
   return [
     unary(AdminService.getRaftStatus, () => options.store.getRaftStatus()),
-    storeRoute(AdminService.getClusterStatus, async (_request, { signal }) => {
+    storeRoute(AdminService.getClusterStatus, async (_request, call) => {
       if (options.statuses === undefined) throw new MetastoreError('unimplemented')
-      if (options.store.gate.isOpen) return options.statuses.survey(signal)
+      const reader = readerOf(options.store, call)
+      if (options.store.gate.isOpen)
+        return shownTo(reader, await options.statuses.survey(call.signal))
       const own = options.statuses.own()
-      return GetClusterStatusResponse.create({ members: [own], problems: own.problems })
+      return shownTo(reader, { members: [own], problems: own.problems })
     }),
     storeRoute(AdminService.getPrefixSizes, (request, call) =>
       options.store.prefixSizes(request, call),
@@ -45,6 +50,35 @@ export function adminRoutes(options: AdminOptions): Route[] {
     storeRoute(AdminService.whoAmI, (_request, call) => options.store.auth.whoAmI(call)),
     unary(AdminService.checkUserName, ({ name }) => options.store.auth.checkUserName(name)),
   ]
+}
+
+/** The local users decide, because the status must work without a quorum. */
+function readerOf({ auth, gate }: Store, call: CallerOptions): Reader {
+  const has = (permission: Parameters<typeof auth.require>[0]): boolean => {
+    // A member without its data takes authentication for disabled.
+    if (!gate.isOpen) return false
+    try {
+      auth.require(permission, call)
+      return true
+    } catch {
+      return false
+    }
+  }
+  const keys = { start: topicsFolder, end: prefixEnd(topicsFolder) }
+  return {
+    user: call.caller.user,
+    mayListTopics: has({ access: 'read', keys }),
+    mayListUsers: has('root'),
+  }
+}
+
+function shownTo(reader: Reader, status: GetClusterStatusResponse): GetClusterStatusResponse {
+  const shown = (problems: Problems | undefined): Problems | undefined =>
+    problems && { ...problems, findings: withoutHiddenNames(problems.findings, reader) }
+  return GetClusterStatusResponse.create({
+    members: status.members.map((each) => ({ ...each, problems: shown(each.problems) })),
+    problems: shown(status.problems),
+  })
 }
 
 /** Queries all members. A member that does not respond in time has no `status`. */
