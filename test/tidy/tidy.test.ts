@@ -157,6 +157,7 @@ const portable = [
   'src/base/time/durations.ts',
   'src/base/encoding/parse-json.ts',
   'src/base/formats.ts',
+  'src/base/errors/skipped-revisions.ts',
   'src/base/version.ts',
   'src/domain/keys/consumer-lag.ts',
   'src/domain/keys/search-ranges.ts',

@@ -2,6 +2,7 @@
 // access and also work on etcd. Also runs in the browser.
 
 import type { ByteString } from '../../base/encoding/byte-string.js'
+import type { SkippedRevisions } from '../../base/errors/skipped-revisions.js'
 import { belongsToClient } from '../keys/client-keys.js'
 import { markOf, type PrefixMark } from './instance-report.js'
 import { isSameMark } from './instance-state.js'
@@ -17,10 +18,11 @@ export interface PastEntry {
   readonly isLeased: boolean
 }
 
-export type ReadPast = (
-  scope: Scope,
-  revision: number,
-) => Promise<readonly PastEntry[] | 'denied' | 'compacted'>
+export interface ReadPast {
+  (scope: Scope, revision: number): Promise<readonly PastEntry[] | 'denied' | 'compacted'>
+  /** Tells a revision that a recovery skipped from one that is really compacted. */
+  findSkipped?(scope: Scope, revision: number): Promise<SkippedRevisions | undefined>
+}
 
 /** Stands for a value that cannot be read. */
 export const unknownValue: unique symbol = Symbol('unknown')
@@ -61,12 +63,18 @@ export async function readChanges(
     const entries = await read(scope, revision)
     return typeof entries === 'string' ? undefined : entries
   }
+  // If `since` was itself skipped, the settings at that revision are lost.
+  const readAcrossRecovery = async (revision: number) => {
+    const entries = await readAt(revision)
+    const skipped = entries ? undefined : await read.findSkipped?.(scope, revision)
+    return skipped && skipped.last >= since ? readAt(skipped.last) : entries
+  }
   const { prefix } = scope
   const changes: SettingChange[] = []
   let [entries, at] = [newest, until]
   for (let step = 1; !isSameMark(markOf(entries), mark); step++) {
     const settings = settingsOf(entries)
-    const revision = await lastChange(readAt, settings, since, at)
+    const revision = await lastChange(readAcrossRecovery, settings, since, at)
     if (revision <= since) break
     const earlier = step <= maxRevisions ? await readAt(revision - 1) : undefined
     if (earlier === undefined) {

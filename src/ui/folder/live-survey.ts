@@ -1,3 +1,4 @@
+import { parseSkipped } from '../../base/errors/skipped-revisions.js'
 import { markOf, parseReport } from '../../domain/instances/instance-report.js'
 import { withRewritesChecked } from '../../domain/instances/rejections.js'
 import { isRecordKey } from '../../domain/instances/rollout-keys.js'
@@ -129,7 +130,7 @@ export class LiveSurvey {
 }
 
 export function pastOf(server: Server): ReadPast {
-  return async (scope, revision) => {
+  const read: ReadPast = async (scope, revision) => {
     try {
       const request = { ...rangeOf(scope), revision, limit: maxKeysPerScope }
       const { kvs = [], more } = await server.call<RangeResponse>('kv/range', request)
@@ -141,6 +142,14 @@ export function pastOf(server: Server): ReadPast {
       throw error
     }
   }
+  read.findSkipped = (scope, revision) => {
+    const request = { ...rangeOf(scope), from_revision: revision, to_revision: revision }
+    return server.call('metastore/history/diff', request).then(
+      () => undefined,
+      (error: Error) => parseSkipped(error.message),
+    )
+  }
+  return read
 }
 
 function rangeOf({ prefix, exact }: Scope): object {

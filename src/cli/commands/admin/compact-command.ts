@@ -15,8 +15,13 @@ import { revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
+import { findSkipped } from '../shared/find-skipped.js'
 import { confirm } from '../shared/prompts.js'
 import { ignoring } from './ignoring.js'
+
+const anyKey = Buffer.of(0)
+/** Fewer revisions than a recovery skips, and more than a history holds. */
+const probeDistance = 500_000_000
 
 /** Runs `metastore compact`. */
 export function runCompact(command: Subcommand<'compact'>, process: CommandProcess): Promise<void> {
@@ -30,7 +35,7 @@ export function runCompact(command: Subcommand<'compact'>, process: CommandProce
       return printResult([line], { changed: false }, command, process)
     }
     if (!flags.force) await requireWorkingBackup(store)
-    const kept = counted(Math.max(0, current - revision), 'later revision')
+    const kept = counted(await countRevisions(store, revision, current), 'later revision')
     const history = `the history before revision ${revision}, keeping ${kept}`
     const fields = { changed: true, revision }
     if (flags['dry-run']) {
@@ -52,12 +57,16 @@ function pointOf(text: string): PointInTime | undefined {
   }
 }
 
-/** Returns undefined if the point has already been compacted. */
+/**
+ * Returns undefined if the point has already been compacted. A revision that a recovery skipped
+ * stands for the next one that exists, which has the same history before it.
+ */
 async function resolve(store: RemoteStore, point: PointInTime): Promise<number | undefined> {
   try {
     const revision = await revisionOf(store, point)
-    await readRevision(store, revision)
-    return revision
+    const isReadable =
+      (await readRevision(store, revision).catch(ignoring('compacted'))) !== undefined
+    return isReadable ? revision : (await findSkipped(store, anyKey, revision))?.next
   } catch (error) {
     if (!hasCode(error, 'unimplemented')) return ignoring('compacted')(error)
     const message = 'this server does not record times; pass a revision, or now'
@@ -65,9 +74,17 @@ async function resolve(store: RemoteStore, point: PointInTime): Promise<number |
   }
 }
 
+/** Counts the revisions after `from`, up to `to`, without those that recoveries skipped. */
+async function countRevisions(store: RemoteStore, from: number, to: number): Promise<number> {
+  const probe = from + probeDistance
+  const skipped = probe < to ? await findSkipped(store, anyKey, probe) : undefined
+  if (skipped === undefined) return Math.max(0, to - from)
+  return Math.max(0, skipped.last - from) + 1 + (await countRevisions(store, skipped.next, to))
+}
+
 /** Returns the current revision. Fails if `revision` is compacted or in the future. */
 async function readRevision(store: RemoteStore, revision = 0): Promise<number> {
-  const { header } = await store.range({ key: Buffer.of(0), countOnly: true, revision })
+  const { header } = await store.range({ key: anyKey, countOnly: true, revision })
   return header?.revision ?? 0
 }
 

@@ -6,6 +6,7 @@ import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
 import { prefixAdvice, rangeOf } from '../../parsing/request-flags.js'
+import { findSkipped } from '../shared/find-skipped.js'
 
 export interface Listing {
   /** The store's revision when the listing started. */
@@ -58,9 +59,9 @@ async function unknownPeriod(
   { revision, stoppedAt }: Listing,
 ): Promise<string | undefined> {
   const compacted = 'of the compacted changes, only the last put of each surviving key is listed'
+  // Revision 1 is the empty store.
+  const oldest = stoppedAt ?? Math.max(sinceRevision, 1) + 1
   try {
-    // Revision 1 is the empty store.
-    const oldest = stoppedAt ?? Math.max(sinceRevision, 1) + 1
     if (stoppedAt === undefined && sinceTimeMs > 0) {
       await callHistory({ rpc: store }, HistoryService.resolve, { timeMs: sinceTimeMs }, {})
     } else if (oldest <= revision) await store.range({ key, revision: oldest, countOnly: true })
@@ -69,6 +70,7 @@ async function unknownPeriod(
     if (hasCode(error, 'future-revision', 'time-not-recorded')) return `--since: ${error.message}`
     if (!hasCode(error, 'compacted')) throw error
     if (stoppedAt === undefined && sinceTimeMs > 0) return `${error.message}; ${compacted}`
+    if (await findSkipped(store, key, oldest)) return undefined
     return `part of this history has been compacted; ${compacted}`
   }
 }

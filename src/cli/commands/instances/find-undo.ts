@@ -9,6 +9,7 @@ import type { PastEntry, ReadPast } from '../../../domain/instances/settings-cha
 import { UndoError, type UndoPlan } from '../../../transfer/index.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
+import { findSkipped } from '../shared/find-skipped.js'
 import { entryOf } from '../shared/stored-entries.js'
 import { type InstancesStore, rangeOfScope } from './follow-instances.js'
 
@@ -69,7 +70,7 @@ export async function findUndo(rejected: Rejected, options: UndoOptions): Promis
 }
 
 export function pastOf(store: InstancesStore): ReadPast {
-  return async (scope, revision) => {
+  const read: ReadPast = async (scope, revision) => {
     const entries: PastEntry[][] = []
     try {
       const pages = readPages((request) => store.range(request), rangeOfScope(scope), { revision })
@@ -81,6 +82,8 @@ export function pastOf(store: InstancesStore): ReadPast {
       throw error
     }
   }
+  read.findSkipped = (scope, revision) => findSkipped(store, rangeOfScope(scope).key, revision)
+  return read
 }
 
 async function undoOf(

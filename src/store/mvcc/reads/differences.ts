@@ -1,5 +1,6 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
+import { describeSkipped } from '../../../base/errors/skipped-revisions.js'
 import { areLostOffsets, belongsToClient } from '../../../domain/keys/client-keys.js'
 import { reservedSpan } from '../../../domain/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
@@ -173,7 +174,10 @@ export function requireReadable(revision: number, readable: Readable): void {
 /** @throws Rejection `compacted` */
 export function requireUnskipped(revision: number, { gaps }: Readable): void {
   if (!gaps?.skips(revision)) return
-  const detail = `a recovery skipped revision ${revision}: the history continues from ${gaps.lastWritten(revision)} at ${gaps.ceiling(revision)}`
+  const detail = describeSkipped(revision, {
+    last: gaps.lastWritten(revision),
+    next: gaps.ceiling(revision),
+  })
   throw new Rejection('compacted', `${errorCatalogue.compacted.message}: ${detail}`)
 }
 

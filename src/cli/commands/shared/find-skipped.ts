@@ -1,0 +1,23 @@
+import { hasCode } from '../../../base/errors/errors.js'
+import { parseSkipped, type SkippedRevisions } from '../../../base/errors/skipped-revisions.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
+
+/**
+ * Returns the revisions around `revision`, if a recovery skipped it and no compaction has passed it.
+ * `key` is any key that the user may read.
+ */
+export async function findSkipped(
+  rpc: Pick<RemoteStore, 'call'>,
+  key: Buffer,
+  revision: number,
+): Promise<SkippedRevisions | undefined> {
+  const request = { key, fromRevision: revision, toRevision: revision }
+  try {
+    await callHistory({ rpc }, HistoryService.diff, request, {})
+    return undefined
+  } catch (error) {
+    if (!hasCode(error, 'compacted', 'future-revision', 'unimplemented')) throw error
+    return parseSkipped(error.message)
+  }
+}
