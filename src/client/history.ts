@@ -1,5 +1,6 @@
 import { readCanceledError } from '../base/async/cancel-signal.js'
 import { emptyBuffer } from '../base/encoding/bytes.js'
+import { isHiddenRecord } from '../domain/keys/client-keys.js'
 import { HistoryService } from '../wire/generated/services.js'
 import {
   EventType,
@@ -70,7 +71,7 @@ export interface KeyDifference<Value> {
   readonly before: Entry<Value> | undefined
   /** Undefined if the key was deleted, or its value is malformed and was reported. */
   readonly after: Entry<Value> | undefined
-  /** A rollback skips the key: it is leased at either point, or its consumer offsets still exist or lost their topic. */
+  /** A rollback skips the key: it is leased at either point, it is a rollout record, or its consumer offsets still exist or lost their topic. */
   readonly leased: boolean
 }
 
@@ -101,7 +102,7 @@ export interface RollbackResult {
   readonly recreated: number
   /** The number of added keys that were deleted. */
   readonly deleted: number
-  /** The number of keys that were skipped because they are leased or hold consumer offsets. */
+  /** The number of keys that were skipped because they are leased, or hold consumer offsets or a rollout record. */
   readonly skipped: number
   /** The first of the skipped keys. */
   readonly skippedKeys: string[]
@@ -171,6 +172,7 @@ async function* readHistory<Value>(
       const turn = turnIfDue(context.connection.clock)
       if (turn !== undefined) await turn
       if (signal?.aborted) throw readCanceledError(signal.reason)
+      if (isHiddenRecord(`${kv.key}`, `${filter.key}`)) continue
       const info = infoOf(infos.get(kv.modRevision) as WireInfo)
       const key = context.keys.decode(kv.key)
       if (type === EventType.DELETE) {

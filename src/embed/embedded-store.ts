@@ -178,8 +178,8 @@ export interface EmbeddedHistory extends ProgramHistory {
    */
   diff(request: MessageInit<DiffRequest>, options?: CallOptions): Promise<DiffResponse>
   /**
-   * Restores a range to an earlier revision, in one new revision. Skips leased keys, existing
-   * consumer offsets and topic metadata.
+   * Restores a range to an earlier revision, in one new revision. Skips leased keys, rollout
+   * records, existing consumer offsets and topic metadata.
    * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
    * and of other writes
    */

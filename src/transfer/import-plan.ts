@@ -3,6 +3,8 @@ import {
   belongsToClient,
   type HasTopic,
   holdsOffsets,
+  isBookkeeping,
+  isRecordKey,
 } from '../domain/keys/client-keys.js'
 import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
@@ -65,7 +67,7 @@ const requestOverheadBytes = 256
 /**
  * Compares a file with the store. Like a rollback, pruning skips a key that belongs to a client,
  * now or in the file. A configuration file that names a leased key changes its value. Consumer
- * offsets are written only if they are lost.
+ * offsets are written only if they are lost, and a rollout record never is.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
  */
@@ -95,7 +97,8 @@ export function planImport(
     const { key, value, line, isLeased } = entry
     const before = remaining.get(key)
     remaining.delete(key)
-    if (areLostOffsets(entry, before, hasTopic)) add({ key, before, after: value }, line)
+    if (isRecordKey(key)) skipped.push(key)
+    else if (areLostOffsets(entry, before, hasTopic)) add({ key, before, after: value }, line)
     else if (prune && (belongsToClient(entry) || (file.isDump && belongsToClient(before))))
       skipped.push(key)
     else if (before?.value === value) unchangedEntries.push(before)
@@ -135,10 +138,10 @@ export function plannedKeys({ changes, unchangedEntries }: ImportPlan): Set<Byte
   return new Set([...changes, ...unchangedEntries].map(({ key }) => key))
 }
 
-/** Returns a filter that drops consumer offsets, and leased keys unless they are planned. */
+/** Returns a filter that drops bookkeeping, and leased keys unless they are planned. */
 export function concernsImport(plan: ImportPlan): (entry: StoredEntry) => boolean {
   const planned = plannedKeys(plan)
-  return (entry) => !holdsOffsets(entry) && (!entry.isLeased || planned.has(entry.key))
+  return (entry) => !isBookkeeping(entry) && (!entry.isLeased || planned.has(entry.key))
 }
 
 /** Upper bound for the protobuf framing of a change in an import request. */

@@ -32,7 +32,7 @@ export {
 } from './import-writing.js'
 export { mergeFlat, mergeNested } from './layered-entries.js'
 export { neighborWarning } from './neighbors.js'
-export { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
+export { type ByteString, isExported, isTransferred, type StoredEntry } from './stored-entry.js'
 export { readTopics } from './topic-reading.js'
 export type {
   FailureKind,

@@ -1,3 +1,4 @@
+import { isHiddenRecord } from '../domain/keys/client-keys.js'
 import { reservedPrefix } from '../domain/keys/reserved-prefix.js'
 
 /** Bytes as code units 0 to 255, which is what `atob` returns. Sorts in key order. */
@@ -15,4 +16,8 @@ export interface StoredEntry {
 /** Topic metadata belongs to one cluster, so it is transferred only if the prefix asks for it. */
 export function isTransferred(key: ByteString, prefix: ByteString): boolean {
   return !key.startsWith(reservedPrefix) || prefix.startsWith(reservedPrefix)
+}
+
+export function isExported(key: ByteString, prefix: ByteString): boolean {
+  return isTransferred(key, prefix) && !isHiddenRecord(key, prefix)
 }

@@ -83,6 +83,25 @@ test.each(['json', 'yaml'])('a folder survives a %s export in read-only mode', a
   await page.getByText(`copy as ${format}`).waitFor()
 })
 
+test('a rollout record is neither exported nor pruned', async () => {
+  const record = '.rollout/0123456789abcdef/record'
+  await put('fleet/color', 'red')
+  await put(`fleet/${record}`, 'kept')
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  await page.getByRole('button', { name: 'Export…' }).click()
+  await page.getByLabel('Folder or prefix').fill('fleet/')
+  await page.getByLabel('Folder or prefix').press('Enter')
+  await page.getByText('Exported 1 key.').waitFor()
+  const { dialog, choose } = await openImport(page, 'fleet/')
+  await choose('fleet.json', '{"color":"blue"}')
+  await dialog.getByLabel('Prune').check()
+  await dialog.getByText('1 rollout record skipped').waitFor()
+  await dialog.getByRole('button', { name: 'Apply 1 change' }).click()
+  await page.getByText('Imported 1 change.').waitFor()
+  expect(await stored('fleet')).toEqual({ color: 'blue', [record]: 'kept' })
+})
+
 test('an import names a bad line, previews, detects conflicts and prunes', async () => {
   const options = { viewport: { width: 360, height: 700 } }
   await using visitor = await visit(browser, `${served.url}/#/keys`, options)

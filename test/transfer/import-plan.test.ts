@@ -112,3 +112,16 @@ test('a topic that may not be read counts as existing, but any other failure is 
   expect((await readTopics(failing('denied'), [lost]))('__metastore/topics/t', 1)).toBe(true)
   await expect(readTopics(failing('unknown'), [lost])).rejects.toThrow('unknown')
 })
+
+test.each([undefined, 'same', 'other'])(
+  'an import neither writes nor guards a rollout record whose value is %s',
+  (value) => {
+    const key = 'a/.rollout/0123456789abcdef/record'
+    const file = { prefix: 'a/', isDump: true, entries: [{ key, value: 'same' }] }
+    for (const prune of [false, true]) {
+      const plan = planImport(file, value ? [stored(key, value)] : [], { prune })
+      expect(plan).toMatchObject({ changes: [], unchangedEntries: [], skipped: [key] })
+      expect(concernsImport(plan)(stored(key))).toBe(false)
+    }
+  },
+)

@@ -1,6 +1,6 @@
 import { fromByteString } from '../../base/encoding/bytes.js'
 import { escapeControls, quote } from '../../base/encoding/quoting.js'
-import { isNamedLikeOffsets } from '../../domain/keys/client-keys.js'
+import { isNamedLikeOffsets, isRecordKey } from '../../domain/keys/client-keys.js'
 import { type ByteString, type Change, toText } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { dataField, keyField } from './key-output.js'
@@ -62,7 +62,7 @@ export function describeChange({ key, before, after }: Change): string {
 /** Returns the diff line for a key that is left to its client. */
 export function describeSkipped(key: ByteString): string {
   const reason = isNamedLikeOffsets(key) ? 'consumer offsets' : 'attached to a lease'
-  return `! ${describeKey(key)} is skipped: ${reason}`
+  return `! ${describeKey(key)} is skipped: ${isRecordKey(key) ? 'rollout record' : reason}`
 }
 
 /** Counts changes as they stream past, and prints as `2 added, 1 changed, 0 deleted`. */

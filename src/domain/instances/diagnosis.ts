@@ -2,6 +2,7 @@
 // are claims, so they are checked against the history. Also runs in the browser.
 
 import { type ByteString, decodeUtf8, fromText } from '../../base/encoding/byte-string.js'
+import { isRecordKey } from '../keys/client-keys.js'
 import { blame, type Culprit, lastingChanges, revisionsOf } from './blame.js'
 import { differsAt, hasSamePrefixes } from './fleets.js'
 import { type InstanceReport, parseReport, type SettingsState } from './instance-report.js'
@@ -35,8 +36,8 @@ export interface ChangeSummary {
 }
 
 export interface Diagnosis {
-  /** An undo skips a `leased` key and a consumer's `offsets`. With `none`, the settings have worked. */
-  readonly culprit: Culprit | { readonly kind: 'leased' | 'offsets' | 'none' }
+  /** An undo skips a `leased` key, a rollout `record` and a consumer's `offsets`. With `none`, the settings have worked. */
+  readonly culprit: Culprit | { readonly kind: 'leased' | 'record' | 'offsets' | 'none' }
   /** Whether the culprit may be undone without asking anybody. */
   readonly isCertain: boolean
   /** A revision with the settings that worked. */
@@ -88,6 +89,7 @@ export async function diagnose(
   const key = trials.key === undefined ? undefined : fromText(trials.key)
   const { changes, clientKeys } = await changesSince(inquiry, trials)
   const clientKey = clientKeys.find((each) => each.key === key)
+  if (clientKey && isRecordKey(clientKey.key)) return { ...unknown, culprit: { kind: 'record' } }
   if (clientKey) return { ...unknown, culprit: { kind: clientKey.isLeased ? 'leased' : 'offsets' } }
   if (cause !== undefined && changes.every(({ revision }) => revision < cause)) return unknown
 

@@ -17,7 +17,3 @@ export function isRolloutKey(key: string): boolean {
 
 /** The key of a fleet's record, in its {@link rolloutFolder}. */
 export const recordName = 'record'
-
-export function isRecordKey(key: string): boolean {
-  return /\.rollout\/[\da-f]{16}\/record$/.test(key)
-}

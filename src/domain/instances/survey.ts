@@ -1,6 +1,7 @@
 // Turns snapshots of the reports and the settings into a list of instances. It does no I/O.
 // Also runs in the browser.
 
+import { isRecordKey } from '../keys/client-keys.js'
 import { type Fleet, isMember, judgeMember, type StoredRecord, standingOf } from './fleets.js'
 import {
   type InstanceReport,
@@ -10,7 +11,7 @@ import {
   parseReport,
 } from './instance-report.js'
 import { type Instance, isSameMark, judgeInstance, type StoredPrefix } from './instance-state.js'
-import { isRecordKey, isRolloutKey } from './rollout-keys.js'
+import { isRolloutKey } from './rollout-keys.js'
 import { type ParsedRecord, parseRecord } from './rollout-record.js'
 
 export type { Instance }

@@ -13,9 +13,24 @@ interface KeyVersion {
   readonly isLeased?: boolean
 }
 
-/** Whether a key is leased or holds a consumer's offsets. False for a key that does not exist. */
+/** Whether a key is leased or is bookkeeping. False for a key that does not exist. */
 export function belongsToClient(entry: KeyVersion | undefined): boolean {
-  return entry?.isLeased === true || holdsOffsets(entry)
+  return entry?.isLeased === true || isBookkeeping(entry)
+}
+
+/** Whether a key is one that a client keeps without a lease: a rollout record or consumer offsets. */
+export function isBookkeeping(entry: KeyVersion | undefined): boolean {
+  return entry !== undefined && (isRecordKey(entry.key.toString()) || holdsOffsets(entry))
+}
+
+/** Whether a key is a rollout record. The name decides, because a fleet replaces a damaged value. */
+export function isRecordKey(key: string): boolean {
+  return /\.rollout\/[\da-f]{16}\/record$/.test(key)
+}
+
+/** Exports and lists of changes leave out a rollout record, unless the selected key or prefix asks for it. */
+export function isHiddenRecord(key: string, selected: string): boolean {
+  return isRecordKey(key) && !/\.rollout(\/[\da-f]*|\/[\da-f]{16}\/\w*)?$/.test(selected)
 }
 
 export function holdsOffsets(entry: KeyVersion | undefined): boolean {
@@ -52,7 +67,7 @@ export function topicKeysOf(entry: KeyVersion | undefined): string[] {
   return Array.from(matches, ([, name]) => `${topicsFolder}${name}`)
 }
 
-/** Tells the two kinds apart among keys that belong to a client. The name alone proves nothing. */
+/** Recognizes offsets among keys that belong to a client. The name alone proves nothing. */
 export function isNamedLikeOffsets(key: string): boolean {
   return key.search(offsetsKeyPattern) >= 0
 }
@@ -62,8 +77,11 @@ export function countClientKeys(
   keys: readonly string[],
   counted: (count: number, noun: string) => string,
 ): string {
-  const offsets = keys.filter(isNamedLikeOffsets).length
-  const counts = { 'leased key': keys.length - offsets, 'consumer offset key': offsets }
+  const counts = { 'leased key': 0, 'consumer offset key': 0, 'rollout record': 0 }
+  for (const key of keys) {
+    if (isRecordKey(key)) counts['rollout record']++
+    else counts[isNamedLikeOffsets(key) ? 'consumer offset key' : 'leased key']++
+  }
   return Object.entries(counts)
     .flatMap(([noun, count]) => (count > 0 ? counted(count, noun) : []))
     .join(' and ')

@@ -1,4 +1,5 @@
 import { readCanceledError } from '../../base/async/cancel-signal.js'
+import { isRecordKey } from '../../domain/keys/client-keys.js'
 import {
   Event,
   EventType,
@@ -187,6 +188,7 @@ export class HistoryList {
     if (!this.#request.skipLeased) return false
     const { state } = this.#parts
     const { key, modRevision } = event.kv
+    if (isRecordKey(key.toString())) return true
     if (modRevision <= state.keyValues.compactedRevision) return isLeasedChange(event, undefined)
     const request = RangeRequest.create({ key, revision: modRevision - 1, keysOnly: true })
     const [previous] = (await state.readsOf(this.#options.caller).range(request)).keyValues

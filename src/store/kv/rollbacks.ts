@@ -1,4 +1,4 @@
-import { MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   type Command,
   DiffRequest,
@@ -16,6 +16,7 @@ import {
   type RollbackPlan,
   readDiff,
   requireUnskipped,
+  rolloutRecordsVersion,
 } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 import type { ReadBudget } from './read-budget.js'
@@ -69,7 +70,13 @@ export async function rollback(
     const plan = await state.keyValues.compare(planRollback, request, share)
     return { growthBytes: plan.cost, command: commandFor(request, plan, revision, versions) }
   }, options)
-  const response = await proposer.propose<RollbackResponse>(command, { ...options, growthBytes })
+  const response = await proposer
+    .propose<RollbackResponse>(command, { ...options, growthBytes })
+    .catch((error: unknown) => {
+      if (!command.rollbackWithoutRollouts || !hasCode(error, 'not-capable')) throw error
+      const message = `${error.message}; an older member cannot skip the rollout record in this range, so roll back only the prefix of the settings, or undo their revision`
+      throw new MetastoreError(error.code, message, { cause: error })
+    })
   if (state.keyValues.auth.mayRead(caller, keys)) return response
   return RollbackResponse.create({ ...response, skippedKeys: [] })
 }
@@ -77,10 +84,12 @@ export async function rollback(
 /** A newer command rules out a downgrade, so its first use waits until it makes a difference. */
 function commandFor(
   request: RollbackRequest,
-  { skipsOffsets, restoresOffsets }: RollbackPlan,
+  { skipsOffsets, skipsRollouts, restoresOffsets }: RollbackPlan,
   plannedAt: number,
   versions: RollbackParts['versions'],
 ): Partial<Command> {
+  if (skipsRollouts || versions.isRequired(rolloutRecordsVersion))
+    return { rollbackWithoutRollouts: request }
   if (versions.isRequired(lostOffsetsVersion)) return { rollbackWithOffsets: request }
   if (!restoresOffsets) {
     const isNewer = skipsOffsets || versions.isRequired(clientKeysVersion)

@@ -43,6 +43,7 @@ export {
   quotaBypassVersion,
   type Release,
   removedUsersVersion,
+  rolloutRecordsVersion,
   userPrefixVersion,
 } from './release.js'
 export type {

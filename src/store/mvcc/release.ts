@@ -43,6 +43,9 @@ export const clientKeysVersion = '0.8.0'
 /** The first version whose rollback restores absent consumer offsets while it skips the others. */
 export const lostOffsetsVersion = '0.9.0'
 
+/** The first version whose rollback skips rollout records. */
+export const rolloutRecordsVersion = '0.10.0'
+
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(clusterVersionRow)?.toString()

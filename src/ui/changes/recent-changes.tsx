@@ -26,7 +26,11 @@ export function RecentChanges() {
     <>
       <header class="title">
         <h1>Changes</h1>
-        <CheckField label="Show leased keys" checked={showsLeased} onChange={setShowsLeased} />
+        <CheckField
+          label="Show leased keys and rollout records"
+          checked={showsLeased}
+          onChange={setShowsLeased}
+        />
         <fieldset class="choice" aria-label="Filter changes">
           <button type="button" aria-pressed={!isDeleted} onClick={() => setIsDeleted(false)}>
             All
@@ -49,7 +53,7 @@ export function RecentChanges() {
       {isLoaded && error === undefined && changes.length === 0 && (
         <p class="hint">
           {isFiltered ? describeNoMatch(nextBefore) : 'No changes since the last compaction.'}
-          {!showsLeased && ' Leased keys are hidden.'}
+          {!showsLeased && ' Leased keys and rollout records are hidden.'}
         </p>
       )}
       <RevisionList changes={changes} folder={folder} />

@@ -1,7 +1,6 @@
 import { parseSkipped } from '../../base/errors/skipped-revisions.js'
 import { markOf, parseReport } from '../../domain/instances/instance-report.js'
 import { withRewritesChecked } from '../../domain/instances/rejections.js'
-import { isRecordKey } from '../../domain/instances/rollout-keys.js'
 import type { ReadPast } from '../../domain/instances/settings-changes.js'
 import {
   checkScopeCount,
@@ -13,6 +12,7 @@ import {
   type SettingEntry,
   Surveyor,
 } from '../../domain/instances/survey.js'
+import { isRecordKey } from '../../domain/keys/client-keys.js'
 import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import type { RangeResponse } from '../base/messages.js'

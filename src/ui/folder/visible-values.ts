@@ -1,5 +1,5 @@
 import { useEffect, useMemo } from 'preact/hooks'
-import { isRecordKey } from '../../domain/instances/rollout-keys.js'
+import { isRecordKey } from '../../domain/keys/client-keys.js'
 import { type Bytes, toBase64 } from '../base/bytes.js'
 import { useRedraw, useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'

@@ -1,4 +1,5 @@
 import type { PointInTime } from '../../base/time/point-in-time.js'
+import { isRecordKey } from '../../domain/keys/client-keys.js'
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import type { Header, KeyValue } from '../base/messages.js'
@@ -116,13 +117,16 @@ export interface RollbackOutcome {
   /** The number of keys that were written or deleted. */
   readonly changed: number
   readonly skipped: number
+  /** How many of the skipped keys the response names as rollout records. */
+  readonly skippedRecords: number
   /** Undefined if nothing changed. */
   readonly undo: Rollback | undefined
 }
 
-type RollbackResponse = { readonly header: Header } & Partial<
-  Record<'restored' | 'recreated' | 'deleted' | 'skipped', string>
->
+type RollbackResponse = {
+  readonly header: Header
+  readonly skipped_keys?: readonly string[]
+} & Partial<Record<'restored' | 'recreated' | 'deleted' | 'skipped', string>>
 
 export async function rollBack(
   server: Server,
@@ -136,5 +140,6 @@ export async function rollBack(
   const { header, restored = 0, recreated = 0, deleted = 0, skipped = 0 } = response
   const changed = Number(restored) + Number(recreated) + Number(deleted)
   const undo = { scope, target: String(Number(header.revision) - 1), seenRevision: header.revision }
-  return { changed, skipped: Number(skipped), undo: changed > 0 ? undo : undefined }
+  const skippedRecords = (response.skipped_keys ?? []).map(fromBase64).filter(isRecordKey).length
+  return { changed, skipped: Number(skipped), skippedRecords, undo: changed > 0 ? undo : undefined }
 }

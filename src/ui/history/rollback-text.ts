@@ -42,12 +42,15 @@ export function describeAction(changes: readonly KeyDiff[]): string {
 }
 
 export function describeOutcome({ target }: Rollback, outcome: RollbackOutcome): string {
-  const { changed, skipped } = outcome
+  const { changed, skipped, skippedRecords } = outcome
   if (changed === 0) return 'Nothing is left to roll back.'
   const done = `Rolled back ${formatCounted(changed, 'key')} to revision ${formatCount(target)}.`
-  return skipped === 0
-    ? done
-    : `${done} Skipped ${formatCounted(skipped, 'leased or consumer offset key')}.`
+  const kinds = [
+    skipped > skippedRecords &&
+      formatCounted(skipped - skippedRecords, 'leased or consumer offset key'),
+    skippedRecords > 0 && formatCounted(skippedRecords, 'rollout record'),
+  ].filter((text) => text !== false)
+  return skipped === 0 ? done : `${done} Skipped ${kinds.join(' and ')}.`
 }
 
 export function describeFailedUndo({ target }: Rollback, error: Error): string {

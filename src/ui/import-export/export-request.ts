@@ -4,6 +4,7 @@ import {
   ExportWriter,
   fitsImport,
   isConfigFormat,
+  isExported,
   neighborWarning,
   type StoredEntry,
   writeConfigFile,
@@ -45,7 +46,7 @@ export async function exportPrefix(server: Server, request: ExportRequest): Prom
   const entries: StoredEntry[] = []
   let revision = 0
   for await (const page of transferStoreOf(server, signal).readPrefix(prefix)) {
-    entries.push(...page.entries)
+    entries.push(...page.entries.filter(({ key }) => isExported(key, prefix)))
     revision = page.revision
     request.onProgress(entries.length)
   }

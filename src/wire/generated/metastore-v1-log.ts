@@ -1839,6 +1839,7 @@ export interface Command {
   rollbackSettings?: RollbackRequest | undefined
   rollbackWithOffsets?: RollbackRequest | undefined
   raiseRevision?: RaiseRevision | undefined
+  rollbackWithoutRollouts?: RollbackRequest | undefined
   stamp?: Stamp | undefined
 }
 
@@ -1869,6 +1870,7 @@ export const Command: CommandCodec = {
     rollbackSettings: init.rollbackSettings,
     rollbackWithOffsets: init.rollbackWithOffsets,
     raiseRevision: init.raiseRevision,
+    rollbackWithoutRollouts: init.rollbackWithoutRollouts,
     stamp: init.stamp,
   }),
   encode: (message: Command) => {
@@ -1903,6 +1905,7 @@ function readCommand(reader: Reader): Command {
   let rollbackSettings: RollbackRequest | undefined
   let rollbackWithOffsets: RollbackRequest | undefined
   let raiseRevision: RaiseRevision | undefined
+  let rollbackWithoutRollouts: RollbackRequest | undefined
   let stamp: Stamp | undefined
   while (reader.more()) {
     const tag = reader.tag()
@@ -1937,6 +1940,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -1963,6 +1967,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -1989,6 +1994,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2015,6 +2021,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2041,6 +2048,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2067,6 +2075,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2093,6 +2102,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2119,6 +2129,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2145,6 +2156,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2171,6 +2183,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2197,6 +2210,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2223,6 +2237,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2249,6 +2264,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2275,6 +2291,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2301,6 +2318,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2327,6 +2345,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2353,6 +2372,7 @@ function readCommand(reader: Reader): Command {
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2379,6 +2399,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackWithOffsets = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2405,6 +2426,7 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         raiseRevision = undefined
+        rollbackWithoutRollouts = undefined
         reader.leave(outer)
         break
       }
@@ -2431,6 +2453,34 @@ function readCommand(reader: Reader): Command {
         rollback = undefined
         rollbackSettings = undefined
         rollbackWithOffsets = undefined
+        rollbackWithoutRollouts = undefined
+        reader.leave(outer)
+        break
+      }
+      case 186: {
+        const outer = reader.enter()
+        reader.once(rollbackWithoutRollouts)
+        rollbackWithoutRollouts = RollbackRequest.read(reader)
+        put = undefined
+        deleteRange = undefined
+        txn = undefined
+        compaction = undefined
+        leaseGrant = undefined
+        leaseRevoke = undefined
+        leaseCheckpoint = undefined
+        publishMember = undefined
+        setClusterVersion = undefined
+        alarm = undefined
+        setDowngrade = undefined
+        setQuota = undefined
+        changeAuth = undefined
+        grantToken = undefined
+        changeMembers = undefined
+        stopCorruptMember = undefined
+        rollback = undefined
+        rollbackSettings = undefined
+        rollbackWithOffsets = undefined
+        raiseRevision = undefined
         reader.leave(outer)
         break
       }
@@ -2467,11 +2517,17 @@ function readCommand(reader: Reader): Command {
     rollbackSettings,
     rollbackWithOffsets,
     raiseRevision,
+    rollbackWithoutRollouts,
     stamp,
   }
 }
 
 function writeCommand(message: Command, writer: Writer): void {
+  if (message.rollbackWithoutRollouts !== undefined) {
+    const mark = writer.mark()
+    RollbackRequest.write(message.rollbackWithoutRollouts, writer)
+    writer.message(186, mark)
+  }
   if (message.raiseRevision !== undefined) {
     const mark = writer.mark()
     writeRaiseRevision(message.raiseRevision, writer)

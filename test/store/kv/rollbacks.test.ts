@@ -174,3 +174,45 @@ test('beside a 0.8.0 member, a rollback restores offsets or skips them, but not 
   await cluster.wait(save('a', 1))
   expect(await rollback()).toMatchObject({ recreated: 0, skipped: 1 })
 })
+
+const record = bytes('kz/.rollout/0123456789abcdef/record')
+
+test('a rollback skips a rollout record, whose writes do not outdate a preview', async () => {
+  await using setup = await start()
+  const { cluster, history } = setup
+  const save = (value) => cluster.wait(cluster.store(1n).put({ key: record, value: bytes(value) }))
+  const rollback = (targetRevision, ifUnchangedSince) =>
+    cluster.wait(history.rollback({ ...range, targetRevision, ifUnchangedSince }))
+  await save('a')
+  expect(await rollback(2, 5)).toMatchObject({ deleted: 1, skippedKeys: [bytes('k3'), record] })
+  for (const value of 'ba') await save(value)
+  expect(await rollback(6, 7)).toMatchObject({ recreated: 1, deleted: 1, skipped: 0 })
+})
+
+test('beside a 0.9.0 member, only a rollback that has a rollout record to skip is rejected', async () => {
+  await using setup = await start((id) =>
+    id === 3n ? { release: { ...thisRelease, version: '0.9.0' } } : {},
+  )
+  const { cluster, history } = setup
+  await cluster.wait(cluster.store(1n).put({ key: record }))
+  const rollback = (request) => cluster.wait(history.rollback({ ...range, ...request }))
+  await expect(rollback({ targetRevision: 2 })).rejects.toMatchObject({
+    code: 'not-capable',
+    message: expect.stringContaining('roll back only the prefix of the settings'),
+  })
+  expect(await rollback({ targetRevision: 2, rangeEnd: bytes('kz') })).toMatchObject({ deleted: 1 })
+  expect(await rollback({ targetRevision: 6 })).toMatchObject({ recreated: 1, skipped: 0 })
+})
+
+test('a list that skips leased keys also skips rollout records', async () => {
+  await using setup = await start()
+  const { cluster, history } = setup
+  await cluster.wait(cluster.store(1n).put({ key: record }))
+  await cluster.wait(cluster.store(1n).deleteRange({ key: record }))
+  for (const keys of [range, { key: record }]) {
+    const list = (skipLeased) =>
+      cluster.wait(history.list({ ...keys, sinceRevision: 5, skipLeased }))
+    expect((await list(false)).events).toHaveLength(2)
+    expect((await list(true)).events).toEqual([])
+  }
+})

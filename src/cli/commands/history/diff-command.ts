@@ -1,6 +1,7 @@
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { isHiddenRecord } from '../../../domain/keys/client-keys.js'
 import type { Change } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { DiffRequest, DiffResponse, KeyValue } from '../../../wire/index.js'
@@ -35,9 +36,12 @@ export function runDiff(command: Subcommand<'diff'>, process: CommandProcess): P
     const request = { ...scope.range, fromRevision, toRevision }
     for await (const page of readDiff(store, request)) {
       toRevision = page.toRevision
-      for (const diff of page.diffs) check.add(diff)
+      const diffs = page.diffs.filter(
+        ({ before, after }) => !isHiddenRecord(`${(before ?? after)?.key}`, scope.name),
+      )
+      for (const diff of diffs) check.add(diff)
       if (isJson) {
-        for (const { before, after } of page.diffs) {
+        for (const { before, after } of diffs) {
           output.element({
             before: before && jsonOf(secrets.maskStored(before), true),
             after: after && jsonOf(secrets.maskStored(after, before), true),
@@ -45,7 +49,7 @@ export function runDiff(command: Subcommand<'diff'>, process: CommandProcess): P
         }
         output.flush()
       } else {
-        const changes = page.diffs.map(({ before, after }) => changeOf(before, after))
+        const changes = diffs.map(({ before, after }) => changeOf(before, after))
         count.add(changes)
         await printDiff(
           changes.map((change) => secrets.mask(change)),

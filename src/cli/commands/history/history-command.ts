@@ -3,6 +3,7 @@ import { escapeControls } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { isHiddenRecord } from '../../../domain/keys/client-keys.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import {
   type Event,
@@ -46,7 +47,8 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
     for await (const { header, events, infos } of pagesOf(store, request, limit)) {
       currentRevision ||= header?.revision ?? 0
       const infoOf = new Map(infos.map((info) => [info.revision, info]))
-      for (const event of events.slice(0, limit - printed)) {
+      const listed = events.filter(({ kv }) => !isHiddenRecord(`${kv.key}`, `${request.key}`))
+      for (const event of listed.slice(0, limit - printed)) {
         const revision = event.kv.modRevision
         const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
         if (isJson) output.element(jsonOfChange(event, info, secrets))

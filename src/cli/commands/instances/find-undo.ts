@@ -55,6 +55,9 @@ const leasedAdvice = {
 const offsetsAdvice = {
   advice: "The key holds a consumer's offsets, which an undo skips; make the schema ignore it.",
 }
+const recordAdvice = {
+  advice: 'The key is a rollout record, which an undo skips; make the schema ignore it.',
+}
 const importAdvice = {
   advice: 'This server has no undo; revert the change in your settings file and import it again.',
 }
@@ -98,6 +101,8 @@ async function undoOf(
       return provenAdvice
     case 'leased':
       return leasedAdvice
+    case 'record':
+      return recordAdvice
     case 'offsets':
       return offsetsAdvice
     case 'candidates':

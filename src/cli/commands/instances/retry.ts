@@ -2,9 +2,10 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { readPages } from '../../../client/index.js'
 import { reportFolderOf } from '../../../domain/instances/fleets.js'
-import { isRecordKey, rolloutsFolder } from '../../../domain/instances/rollout-keys.js'
+import { rolloutsFolder } from '../../../domain/instances/rollout-keys.js'
 import { retried } from '../../../domain/instances/rollout-machine.js'
 import { encodeRecord, parseRecord } from '../../../domain/instances/rollout-record.js'
+import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import {
   isAtRevision,
   type KeyValue,

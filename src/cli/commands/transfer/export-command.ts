@@ -9,6 +9,7 @@ import {
   fromText,
   importLimits,
   isConfigFormat,
+  isExported,
   isTransferred,
   neighborWarning,
   type StoredEntry,
@@ -103,10 +104,10 @@ async function write(
   let neighbors: string | undefined
   try {
     for await (const { entries, revision } of readPrefix(store, prefix, at)) {
-      const wanted = entries.filter(({ key }) => isTransferred(key, prefix))
+      const wanted = entries.filter(({ key }) => isExported(key, prefix))
       neighbors ??= neighborWarning(prefix, wanted)
       keys += wanted.length
-      skipped += entries.length - wanted.length
+      skipped += entries.filter(({ key }) => !isTransferred(key, prefix)).length
       if (writer === undefined) {
         for (const entry of wanted) {
           held.push(entry)

@@ -9,7 +9,7 @@ import {
   ExportWriter,
   fromText,
   isConfigFormat,
-  isTransferred,
+  isExported,
   mergeFlat,
   mergeNested,
   neighborWarning,
@@ -80,7 +80,7 @@ export class ExportContent {
       (stored[index] ?? []).filter(
         ({ key, value }) =>
           belongsTo(key, prefix, prefixes) &&
-          isTransferred(key, prefix) &&
+          isExported(key, prefix) &&
           !(isConfigFormat(format) && isFolderMarker(key, value)),
       ),
     )

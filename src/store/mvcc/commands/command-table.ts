@@ -5,8 +5,14 @@ import {
   permissionsForTxn,
 } from '../auth/required-permissions.js'
 import { keysOf } from '../key-set.js'
-import { isLeased, isOfClient } from '../reads/differences.js'
-import { clientKeysVersion, firstVersion, historyVersion, lostOffsetsVersion } from '../release.js'
+import { isLeased, isLeasedOrOffsets } from '../reads/differences.js'
+import {
+  clientKeysVersion,
+  firstVersion,
+  historyVersion,
+  lostOffsetsVersion,
+  rolloutRecordsVersion,
+} from '../release.js'
 import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
 import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
 import {
@@ -207,8 +213,12 @@ export const commandTable: CommandTable = {
     apply: applyRaiseRevision,
   },
   rollback: rollbackSpec(historyVersion, { skips: isLeased }),
-  rollbackSettings: rollbackSpec(clientKeysVersion, { skips: isOfClient }),
-  rollbackWithOffsets: rollbackSpec(lostOffsetsVersion, currentSkipRule),
+  rollbackSettings: rollbackSpec(clientKeysVersion, { skips: isLeasedOrOffsets }),
+  rollbackWithOffsets: rollbackSpec(lostOffsetsVersion, {
+    skips: isLeasedOrOffsets,
+    restoresOffsets: true,
+  }),
+  rollbackWithoutRollouts: rollbackSpec(rolloutRecordsVersion, currentSkipRule),
 }
 
 function rollbackSpec(since: string, rule: SkipRule): CommandTable['rollback'] {

@@ -1,5 +1,6 @@
 import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import { Event, EventType, KeyValue } from '../../../wire/index.js'
 import type { KeySet } from '../key-set.js'
 import type { RevisionGaps } from '../rows/revision-gaps.js'
@@ -103,7 +104,7 @@ export interface HistoryScan {
   readonly toRevision: number
   /** Also visits the compacted changes that are still stored, instead of failing. */
   readonly includesCompacted?: boolean
-  /** Treats the events for which {@link isLeasedChange} holds as unwanted. */
+  /** Treats the events of rollout records, and those for which {@link isLeasedChange} holds, as unwanted. */
   readonly skipsLeased?: boolean | undefined
   /** Also gets the unwanted events that had to be read, so that it can limit the work. */
   readonly visit: (event: Event, sub: number, isWanted: boolean) => boolean
@@ -132,8 +133,10 @@ export async function scanHistory(
   let count = 0
   let previousBytes = 0
   const isSkipped = (event: Event): boolean => {
-    if (!skipsLeased || (event.type === EventType.PUT && !isLeased(event.kv))) return false
+    if (!skipsLeased) return false
     const { key, modRevision } = event.kv
+    if (isRecordKey(key.toString())) return true
+    if (event.type === EventType.PUT && !isLeased(event.kv)) return false
     const previous =
       modRevision > compactedRevision ? readKey(reader, key, modRevision - 1) : undefined
     previousBytes += previous?.encoded.length ?? 0

@@ -1,3 +1,4 @@
+import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import type { KeyValue, RollbackRequest, RollbackResponse } from '../../../wire/index.js'
 import { versionCost } from '../key-index/key-index.js'
 import { Comparison, isLeased, isOfClient, requireReadable } from '../reads/differences.js'
@@ -33,8 +34,9 @@ export interface RollbackPlan {
   /** Quota cost in bytes. */
   readonly cost: number
   readonly summary: Omit<RollbackResponse, 'header'>
-  /** Whether it skips a key that is not leased. */
+  /** Which kinds of keys it skips although they are not leased. */
   readonly skipsOffsets: boolean
+  readonly skipsRollouts: boolean
   readonly restoresOffsets: boolean
 }
 
@@ -59,6 +61,7 @@ export function* planRollback(
   let bytes = 0
   let skippedBytes = 0
   let skipsOffsets = false
+  let skipsRollouts = false
   let restoresOffsets = false
   yield* comparison.walk((record) => {
     const diff = comparison.difference(record, targetRevision, readable.revision)
@@ -66,7 +69,10 @@ export function* planRollback(
     // A copy, so that the plan does not retain the values that it replaces.
     const key = reader.index.records.key(record)
     if (rule.skips(diff.after) || skipsTarget(rule, diff.before, comparison, readable)) {
-      skipsOffsets ||= !isLeased(diff.before) && !isLeased(diff.after)
+      if (!isLeased(diff.before) && !isLeased(diff.after)) {
+        if (isRecordKey(key.toString())) skipsRollouts = true
+        else skipsOffsets = true
+      }
       skippedBytes += key.length
       if (++summary.skipped <= maxNamedKeys && skippedBytes <= maxNamedBytes) skippedKeys.push(key)
       return true
@@ -85,7 +91,7 @@ export function* planRollback(
     }
     return true
   })
-  return { writes, cost, summary, skipsOffsets, restoresOffsets }
+  return { writes, cost, summary, skipsOffsets, skipsRollouts, restoresOffsets }
 }
 
 /** Whether a key's version at the target revision must not be written again. */

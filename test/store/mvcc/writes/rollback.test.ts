@@ -8,6 +8,7 @@ import {
   Command,
   CommandHeader,
   EventType,
+  rollbackOf,
   SetQuota,
 } from '../../../../src/wire/index.js'
 import { applyAll } from '../apply-commands.js'
@@ -171,5 +172,24 @@ test('a rollback skips consumer offsets, unless an earlier release logged it', a
   expect((await applyAll(state, rollback(range, 1)))?.response).toMatchObject({
     deleted: 1,
     skipped: 0,
+  })
+})
+
+test.each([
+  ['rollback', 1],
+  ['rollbackSettings', 1],
+  ['rollbackWithOffsets', 1],
+  ['rollbackWithoutRollouts', 0],
+])('the log command %s reverts %i of each change to rollout records', async (kind, count) => {
+  const [changed, deleted, added] = [...'abc'].map((id) => `k/.rollout/${id.repeat(16)}/record`)
+  const state = await stateAfter(put(changed), put(deleted))
+  await applyAll(state, put(changed, 'new'), remove(deleted), put(added))
+  const command = Command.create({ [kind]: rollback(range, 3).rollback })
+  expect(rollbackOf(command)).toBeDefined()
+  expect((await applyAll(state, command))?.response).toMatchObject({
+    restored: count,
+    recreated: count,
+    deleted: count,
+    skipped: 3 - 3 * count,
   })
 })
