@@ -72,7 +72,7 @@ export interface Admission {
 export interface Fallbacks {
   /** In the order in which to try them. */
   readonly snapshots: readonly PrefixSnapshot[]
-  /** The newest that is known to have run for a minute. It may be the stored one. */
+  /** The newest that is known to have run for a minute or finished a job. It may be the stored one. */
   readonly good?: PrefixSnapshot | undefined
   /** The revision of a state that has worked, and cannot be read. */
   readonly lostRevision?: number | undefined

@@ -37,7 +37,7 @@ export type RolloutEvent =
       /** It has been ready before, and may have crashed since. */
       readonly isFallback?: boolean
     }
-  /** The program is ready, and has run for a minute. */
+  /** The program is ready, and has run for a minute or finished its job. */
   | { readonly type: 'settled' }
   /** The last good values have failed on this host. Without one, that host has had its retrial. */
   | { readonly type: 'stranded'; readonly host: string | undefined }

@@ -57,7 +57,7 @@ export interface Candidate {
  */
 export interface RolloutRecord {
   readonly prefixes: readonly string[]
-  /** The newest state that an instance has run with for a minute. */
+  /** The newest state that an instance has run with for a minute, or finished a job with. */
   readonly good?: SettingsState | undefined
   /** The later states that an instance was ready with and that have not failed, newest first. */
   readonly worked: readonly SettingsState[]

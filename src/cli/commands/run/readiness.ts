@@ -1,4 +1,4 @@
-import { type Clock, pause } from '../../../base/time/clock.js'
+import { type Clock, pause, type Timer } from '../../../base/time/clock.js'
 import type { HookError } from '../transfer/shell-hook.js'
 import type { Environment, Readiness } from './supervisor.js'
 
@@ -8,6 +8,9 @@ const survivalMs = 3000
 const defaultTimeoutMs = 30_000
 const probePauseMs = 250
 const overduePauseMs = 5000
+/** A lapse is a series of failed probes after a success. These limits tell it from a failure. */
+const maxLapseMs = 5000
+const maxLapses = 3
 
 /** Runs `--ready` once. Rejects with a {@link HookError} if it fails, or once `signal` aborts. */
 export type Probe = (environment: Environment, signal: AbortSignal) => Promise<void>
@@ -32,13 +35,22 @@ export function readinessOf(options: ReadinessOptions): Readiness {
     let problem = `--ready did not succeed within ${timeoutMs / 1000} s`
     let hasTimedOut = false
     let isOverdue = false
+    let lapses = 0
+    /** Set while a lapse is within the limits. */
+    let grace: Timer | undefined
+    /** How long the last successful probe took, which the end of a lapse takes to show. */
+    let probeMs = 0
     // The timeout limits the time until the program is ready, and not the time that it stays so.
     const checkOverdue = (): void => {
-      if (!hasTimedOut || isOverdue || readySinceMs !== undefined || signal.aborted) return
+      if (!hasTimedOut || isOverdue || readySinceMs !== undefined || grace || signal.aborted) return
       isOverdue = true
       // The output may quote a value, so it goes only to the log.
       if (last !== undefined) report([last.message, last.output].filter(Boolean).join(': '))
       onOverdue(problem)
+    }
+    const endGrace = (): void => {
+      grace?.cancel()
+      grace = undefined
     }
     const timer = clock.schedule(timeoutMs, () => {
       hasTimedOut = true
@@ -46,15 +58,29 @@ export function readinessOf(options: ReadinessOptions): Readiness {
     })
     while (!signal.aborted) {
       await pause(clock, isOverdue ? overduePauseMs : probePauseMs, signal)
+      const startMs = clock.nowMs()
       last = await probe(environment, signal).then(
         () => undefined,
         (error: HookError) => error,
       )
-      readySinceMs = last === undefined ? (readySinceMs ?? clock.nowMs()) : undefined
-      if (readySinceMs === undefined) checkOverdue()
-      else if (clock.nowMs() - readySinceMs >= minReadyMs) break
-      else problem = `the program did not stay ready for ${minReadyMs / 1000} s`
+      if (last === undefined) {
+        endGrace()
+        probeMs = clock.nowMs() - startMs
+        readySinceMs ??= clock.nowMs()
+        if (clock.nowMs() - readySinceMs >= minReadyMs) break
+        problem = `the program did not stay ready for ${minReadyMs / 1000} s`
+        continue
+      }
+      if (readySinceMs !== undefined && ++lapses <= maxLapses) {
+        grace = clock.schedule(maxLapseMs + probeMs, () => {
+          endGrace()
+          checkOverdue()
+        })
+      }
+      readySinceMs = undefined
+      checkOverdue()
     }
+    endGrace()
     timer.cancel()
   }
 }

@@ -8,7 +8,7 @@ import { isInDoubt, newestAndOldest } from '../../../domain/instances/rollout-ma
 import type { Attempt, RolloutRecord, Verdict } from '../../../domain/instances/rollout-record.js'
 import { changedNames, type Environment, type RollingPolicy } from './supervisor.js'
 
-/** For this long after a start, an exit is held against the values. */
+/** For this long after a start, a failing exit is held against the values. */
 const probationMs = 60_000
 const maxFallbacks = 4
 
@@ -46,7 +46,7 @@ export class Rolling implements RollingPolicy {
   readonly #options: RollingOptions
   /** What has worked here or in the fleet, newest first. */
   #fallbacks: Environment[] = []
-  /** The newest that has run for a minute. */
+  /** The newest that has run for a minute, or finished a job. */
   #good: Environment | undefined
   /** The stored values that a start has passed over, which a new program version may need. */
   #skipped: { readonly environment: Environment; readonly isRejected: boolean } | undefined
@@ -186,11 +186,17 @@ export class Rolling implements RollingPolicy {
 
   minds(code: number): boolean {
     const { environment, readyAfterMs, probation } = this.#run
-    // A turn restarts a service. If its exit passed for a completed job, every instance would follow.
-    if (code === 0 && !this.#hasTakenTurn) return false
+    // A turn lasts until the program is ready. If an exit in it passed for a finished job, every
+    // instance would follow.
+    if (code === 0) return this.#hasTakenTurn && this.#turn !== undefined
     if (readyAfterMs === undefined) return true
     const other = this.#otherThan(environment)[0] ?? this.#skipped
     return probation !== undefined && (other !== undefined || this.#hasLostFallback)
+  }
+
+  finished(): void {
+    // A job may never run for a minute, so any later failure would bring back the earlier values.
+    this.#settle()
   }
 
   failed(reason: string): Environment | undefined {

@@ -48,6 +48,8 @@ export interface RollingPolicy {
   ready(environment: Environment): void
   /** Whether an exit with this code is a failure of the values. */
   minds(code: number): boolean
+  /** The program was ready, and has exited with 0 without being asked to stop. */
+  finished(): void
   /** Returns what to start next, if anything. */
   failed(reason: string): Environment | undefined
   /** This process has been asked to stop. */
@@ -241,6 +243,7 @@ export class Supervisor {
     if (!hasStarted) this.#fail('the program could not be started')
     else if (isFailure) this.#fail(`the program exited with code ${code} ${when}`)
     else if (!wasReady) this.#pass(this.#applied)
+    else if (code === 0) this.#options.rolling?.finished()
   }
 
   #pass(environment: Environment): void {

@@ -315,6 +315,57 @@ describe('a good change', () => {
     }))
 })
 
+describe('an exit with 0', () => {
+  test.each([0, 100_000])(
+    'after readiness proves the change, with an outage of %i ms',
+    (outageMs) =>
+      play(1, ['ready'], async (t) => {
+        await t.set('good-9')
+        await t.pass(7)
+        if (outageMs > 0) t.fleet.server.goDown(outageMs)
+        t.fleet.pods[0].program.end('finished', 0)
+        await t.pass(20)
+        expect(t.log.join()).toContain('pod-0 exits with 0')
+        t.fleet.pods[0].program.end('killed', 137)
+        await t.pass(20)
+        expect([t.serving(), t.starts(old), await t.verdict()]).toEqual([['good-9'], 1, undefined])
+      }),
+  )
+
+  test('within --min-ready of a turn rejects the change', () =>
+    play(2, ['ready', 'min-ready'], async (t) => {
+      await t.set('good-9')
+      await t.pass(5)
+      t.fleet.pod('last').program.end('exited', 0)
+      await t.pass(20)
+      expect([t.serving(), await t.verdict()]).toEqual([all(2, old), 'failed'])
+    }))
+
+  test.each([
+    ['follows a stop request', 5, true],
+    ['comes before a start is ready', 2, false],
+  ])('proves nothing if it %s', (_, seconds, isStopped) =>
+    play(1, isStopped ? ['ready'] : ['ready', 'slow'], async (t) => {
+      const [pod] = t.fleet.pods
+      const { good } = await t.record()
+      pod.signal('SIGTERM')
+      await t.set('good-9')
+      await t.pass(seconds)
+      if (isStopped) pod.signal('SIGTERM')
+      pod.program.end('finished', 0)
+      await t.pass(5)
+      expect([(await t.record()).good, await t.verdict()]).toEqual([good, undefined])
+    }),
+  )
+})
+
+test('a crash proves nothing, even without other values to return to', () =>
+  play(1, ['ready', 'young'], async (t) => {
+    t.fleet.pods[0].program.end('killed', 137)
+    await t.pass(5)
+    expect((await t.record()).good).toBeUndefined()
+  }))
+
 describe('beside 0.8.0', () => {
   test('its rejection halts the turns until a retry', () =>
     play(2, ['ready'], async (t) => {

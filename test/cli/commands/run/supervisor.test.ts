@@ -98,7 +98,13 @@ test.each([
 
 test.each([
   ['admit, ready, minute, exit 2', 'start 2, end, works 2, exit 2'],
-  ['admit, ready, exit 0, ready', 'start 2, end, works 2, fails 2, failed, start 1, works 1'],
+  ['admit, ready, exit 0', 'start 2, end, works 2, exit 0'],
+  ['admit, ready, exit 2, ready', 'start 2, end, works 2, fails 2, failed, start 1, works 1'],
+  [
+    'admit, ready, exit 2, exit 0',
+    'start 2, end, works 2, fails 2, failed, start 1, works 1, exit 0',
+  ],
+  ['admit, exit 2, ready, exit 0', 'start 2, fails 2, failed, start 1, end, works 1, exit 0'],
   ['admit, ready, send SIGTERM, exit 1', 'start 2, end, works 2, exit 1'],
   ['admit, exit 0, ready', 'start 2, fails 2, failed, start 1, end, works 1'],
   ['admit, overdue, ready', 'start 2, fails 2, failed, start 1, end, works 1'],
