@@ -43,6 +43,8 @@ const scenarios = [
   '3 ready eager young: set x hang, sleep 3, replace 2, sleep 5, crash 2',
   '3 ready eager: set ab late, sleep 3, set x good, sleep 70, set y crash, wait',
   '4 ready eager young restricted: set a soon, sleep 3, prepare, upgrade',
+  '4 ready: set a good, sleep 1, batches 70, sleep 20, set x crash',
+  '3 ready min-ready flaky: set a good, batches 70',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

@@ -19,6 +19,8 @@ const turnLeaseMs = 10_000
 export function checkFleet(ledger: Ledger): void {
   for (const run of ledger.runs) {
     if (run.behaviour !== 'good' && run.pod.version !== brokenVersion) checkAttempt(ledger, run)
+    if (run.ending === 'finished') checkFinish(ledger, run)
+    if (run.ending === 'stopped' && run.behaviour === 'good') checkStop(ledger, run)
   }
   checkCapacity(ledger)
   checkSpeed(ledger)
@@ -52,7 +54,7 @@ function looksBroken({ setup }: Ledger, { pod, life, startMs }: Run): boolean {
   const last = pod.runs.findLast((each) => each.life === life && each.startMs < startMs)
   if (last?.ending !== 'killed') return false
   const readyMs = setup.has('ready') ? last.readyMs : last.startMs + 3000
-  return last.endMs < readyMs + setup.minReadyMs + 500
+  return last.endMs < readyMs + setup.probingMs + 500
 }
 
 /** In a fleet that was stopped, a start joins one that is under way, or whose lease is. */
@@ -62,7 +64,7 @@ function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   const isKilled = ({ ending }: Run) =>
     ending === 'fault' || (ending === 'probed' && setup.has('brutal'))
   const isServing = ({ readyMs, endMs, ending }: Run) =>
-    readyMs + setup.minReadyMs < startMs && endMs > (ending === 'fault' ? startMs : storedMs)
+    readyMs + setup.probingMs < startMs && endMs > (ending === 'fault' ? startMs : storedMs)
   const looksAlive = (each: Run) =>
     each.startMs < startMs && startMs < each.endMs + (isKilled(each) ? leaseMs : 0)
   return runs.some((each) => each.id === id && looksAlive(each)) && !runs.some(isServing)
@@ -115,6 +117,25 @@ function checkAttempt(ledger: Ledger, run: Run): void {
     if (isCompacted && !isLifted && !run.life.log.some((line) => line.includes('compacted')))
       ledger.violate('rule 3, a start does not mention the compaction', describe(run))
   }
+}
+
+function checkFinish(ledger: Ledger, run: Run): void {
+  const { pod, id, life, endMs } = run
+  const stored = ledger.storedAt(run.startMs)
+  const failsElsewhere = ledger.runs.some((each) => each.id === id && hasFailed(each))
+  for (const later of pod.runs.filter(({ startMs }) => startMs >= endMs)) {
+    if (later.life === life) ledger.violate('rule 7, a finished job runs again', describe(later))
+    const isStillStored = stored.id === id && ledger.storedAt(later.startMs) === stored
+    if (isStillStored && later.id !== id && ledger.isProven(run, later.startMs) && !failsElsewhere)
+      ledger.violate('rule 7, a finished job gets older values', describe(later))
+  }
+}
+
+/** Only other stored values are a reason to stop a good program. */
+function checkStop(ledger: Ledger, run: Run): void {
+  const { id, atMs } = ledger.storedAt(run.endMs)
+  if (id === run.id && atMs < run.startMs)
+    ledger.violate('rule 7, a healthy program is stopped', describe(run))
 }
 
 /** The periods in which a pod does not serve, each with the run that served before it. */
@@ -214,7 +235,12 @@ function checkOfflineStarts(ledger: Ledger, pod: PodRecord): void {
 
 /** Allows for two hanging attempts, and then a good start. */
 function checkDowntime(ledger: Ledger, pod: PodRecord): void {
-  const limitMs = 2 * 35_000 + 2 * ledger.setup.startMs + 10_000
+  const { setup } = ledger
+  // Under an eager probe, a version that needs rejected values waits for its siblings' retrials,
+  // which a failed probe prolongs.
+  const retrialsMs =
+    pod.version === 3 && setup.has('eager') ? 2 * (setup.probingMs - setup.minReadyMs) : 0
+  const limitMs = 2 * 35_000 + 2 * setup.startMs + 10_000 + retrialsMs
   const isExcused = (fromMs: number, toMs: number) =>
     ledger.storedAt(toMs).atMs > fromMs ||
     ledger.retries.some((atMs) => fromMs < atMs && atMs < toMs) ||

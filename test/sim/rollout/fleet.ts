@@ -106,7 +106,7 @@ export class Fleet implements Surroundings {
   async settle(quietMs = 20_000): Promise<void> {
     const { ledger, clock, setup } = this
     const isQuiet = () => {
-      const sinceMs = clock.nowMs() - quietMs - setup.minReadyMs
+      const sinceMs = clock.nowMs() - quietMs - setup.probingMs
       return (
         Math.max(ledger.stored.atMs, ledger.retries.at(-1) ?? 0) < sinceMs &&
         ledger.disturbancesIn(sinceMs, Infinity).length === 0 &&

@@ -37,8 +37,8 @@ export interface Run {
   readonly startMs: number
   readyMs: number
   endMs: number
-  /** `stopped` is by `run`, `killed` hits only the program, and `fault` hits `run`. */
-  ending?: 'exited' | 'stopped' | 'probed' | 'killed' | 'fault'
+  /** `finished` is an exit with 0. `stopped` is by `run`, `killed` hits only the program, and `fault` hits `run`. */
+  ending?: 'exited' | 'finished' | 'stopped' | 'probed' | 'killed' | 'fault'
 }
 
 export interface Disturbance {
@@ -109,19 +109,28 @@ export class Ledger {
 
   /** Whether `run` must have seen it become ready by then. */
   hasWorked(run: Run, byMs?: number): boolean {
-    return run.behaviour === 'good' && this.servedMs(run, byMs) > this.setup.minReadyMs + 4000
+    return run.behaviour === 'good' && this.servedMs(run, byMs) > this.setup.probingMs + 4000
+  }
+
+  /** Whether its values were good beyond doubt by then. */
+  isProven(run: Run, byMs: number): boolean {
+    const hasFinished = run.ending === 'finished' && run.endMs + 2000 < byMs
+    return (
+      this.servedMs(run, byMs) >= provenMs ||
+      (hasFinished && !this.wasOffline(run.pod, run.life.fromMs, run.endMs + 2000))
+    )
   }
 
   hasCache(pod: PodRecord, atMs: number): boolean {
     // Beside the newest values, a cache has the last that lasted a minute. Those may predate version 3.
     const isKept = (run: Run) =>
-      pod.version === 3 ? this.servedMs(run, atMs) >= provenMs : this.hasWorked(run, atMs)
+      pod.version === 3 ? this.isProven(run, atMs) : this.hasWorked(run, atMs)
     return !this.setup.has('uncached') && pod.runs.some(isKept)
   }
 
   /** The index of the last change that was good beyond doubt by then. */
   lastProven(atMs: number): number {
-    const proven = this.runs.filter((run) => this.servedMs(run, atMs) >= provenMs)
+    const proven = this.runs.filter((run) => this.isProven(run, atMs))
     return this.changes.findLastIndex(
       ({ id, atMs: writtenMs }, index) =>
         index === 0 || proven.some((run) => run.id === id && run.startMs >= writtenMs),

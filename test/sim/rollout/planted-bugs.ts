@@ -1,4 +1,5 @@
 import { vi } from 'vitest'
+import { Rolling } from '../../../src/cli/commands/run/rolling.js'
 import * as blaming from '../../../src/domain/instances/blame.js'
 import * as states from '../../../src/domain/instances/instance-state.js'
 import * as machine from '../../../src/domain/instances/rollout-machine.js'
@@ -51,6 +52,12 @@ export const rolloutBugs: readonly ExplorerBug[] = [
     steps: '3 ready slow: set a good, wait',
     violation: 'rule 6, the wait passes wrongly',
     inject: () => vi.spyOn(states, 'judgeInstance').mockReturnValue('current'),
+  },
+  {
+    name: 'a finished job proves nothing',
+    steps: '1 ready: set a good, sleep 8, finish 0, sleep 8, crash 0',
+    violation: 'rule 7, a finished job gets older values',
+    inject: () => vi.spyOn(Rolling.prototype, 'finished').mockReturnValue(),
   },
 ]
 

@@ -95,6 +95,7 @@ export class Pod {
       under: reportPrefix,
       variables: { inherited: {}, allowed: [] },
       minReadyMs: setup.minReadyMs || undefined,
+      readyTimeoutMs: setup.readyTimeoutMs,
     } as const
     const life: Life = {
       process,
@@ -145,7 +146,7 @@ export class Pod {
       output.log.push(line)
       this.note(line.trimEnd())
     }
-    const probe = () => (this.isServing ? Promise.resolve() : Promise.reject(notReady))
+    const probe = () => (this.program?.passesProbe() ? Promise.resolve() : Promise.reject(notReady))
     return {
       clock: process,
       identity: { host: this.record.name, pid, nonce: random.below(2 ** 32).toString(16) },
@@ -180,7 +181,7 @@ export class Pod {
     life.process.end()
     life.connection.close()
     this.life = undefined
-    this.exits = life.program?.run.ending === 'fault' ? 0 : this.exits + 1
+    this.exits = ['fault', 'finished'].includes(life.program?.run.ending) ? 0 : this.exits + 1
     clock.schedule(Math.min(1000 * 2 ** this.exits, 16_000) - random.below(900), () => this.start())
   }
 

@@ -12,6 +12,8 @@ export class SimulatedProgram implements Program {
   readonly exited: Promise<number>
   readonly run: Run
   private exit: (code: number) => void
+  /** When the next probe fails although the program serves. */
+  private blipMs = Infinity
 
   constructor(
     environment: Environment,
@@ -37,10 +39,26 @@ export class SimulatedProgram implements Program {
     process.schedule(startMs, () => {
       if (this.run.ending === undefined) this.run.readyMs = nowMs()
     })
+    if (setup.probingMs > setup.minReadyMs)
+      this.blipMs = nowMs() + startMs + random.below(setup.minReadyMs - 500)
   }
 
   get isServing(): boolean {
     return this.run.readyMs < Infinity && this.run.ending === undefined
+  }
+
+  passesProbe(): boolean {
+    if (this.ledger.nowMs() < this.blipMs) return this.isServing
+    this.blipMs = Infinity
+    return false
+  }
+
+  /** Exits with 0, if it has been ready with good values. */
+  finish(): void {
+    if (!this.isServing || !this.ledger.hasWorked(this.run)) return
+    // Its successor is no fault, so it excuses no rejection.
+    this.ledger.disturb('arrival', this.run.pod)
+    this.end('finished', 0)
   }
 
   /** It stops serving at once. Only the first cause counts. */

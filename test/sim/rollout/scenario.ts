@@ -17,6 +17,7 @@ const shares: Record<Feature, number> = {
   young: 30,
   restricted: 30,
   etcd: 10,
+  flaky: 40,
 }
 
 export function drawScenario(seed: number, members?: number): Scenario<Feature> {
@@ -43,7 +44,11 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
       : [...draw('set'), ...any(below(5))]
   const drawn = [...any(below(2)), ...incident(), ...(below(3) === 0 ? incident() : [])]
   const chosen = features.filter((feature) => below(100) < shares[feature])
-  return { size: members ?? size(), features: chosen, steps: drawn }
+  const scenario = { size: members ?? size(), features: chosen, steps: drawn }
+  // In half of the seeds, the programs are jobs that finish amid the other steps.
+  for (let count = pick([0, 0, 1, 2]); count > 0; count--)
+    drawn.splice(1 + below(drawn.length), 0, ...draw(pick(['finish', 'batches', 'batches'])))
+  return scenario
 }
 
 export function parseScenario(text: string): Scenario<Feature> {

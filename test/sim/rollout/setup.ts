@@ -17,6 +17,8 @@ export const features = [
   'restricted',
   /** The server has only etcd's API. */
   'etcd',
+  /** Each program fails one probe during `--min-ready`, and `--ready-timeout` has only 3 s to spare. */
+  'flaky',
 ] as const
 
 export type Feature = (typeof features)[number]
@@ -38,9 +40,18 @@ export class Setup {
     return this.has('min-ready') ? 10_000 : 0
   }
 
+  /** The most that `--min-ready` takes for a good program, since a failed probe starts it over. */
+  get probingMs(): number {
+    return this.minReadyMs * (this.has('flaky') && this.has('ready') ? 2 : 1)
+  }
+
+  get readyTimeoutMs(): number | undefined {
+    return this.has('flaky') ? this.startMs + 3000 : undefined
+  }
+
   /** The most that a good restart takes, from SIGTERM until the next instance may follow. */
   get turnMs(): number {
-    return (this.has('ready') ? this.startMs : 3000) + this.minReadyMs + 1500
+    return (this.has('ready') ? this.startMs : 3000) + this.probingMs + 1500
   }
 
   /** How long the liveness probe tolerates a program that does not serve. */

@@ -48,6 +48,17 @@ export const steps: Record<string, Step> = {
     fleet.ledger.disturb('crash', pod.record)
     pod.program?.end('killed', 137)
   }),
+  /** One program completes its job, if it has been ready. */
+  finish: step(0, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.finish()),
+  /** For that long, beside the next steps, each program completes its job soon after it is ready. */
+  batches: step(0, ['seconds'], ({ fleet }, seconds) => {
+    const durationMs = Number(seconds) * 1000
+    fleet.ledger.disturb('arrival', undefined, durationMs)
+    for (let delayMs = 0; delayMs <= durationMs; delayMs += 1000)
+      fleet.clock.schedule(delayMs, () => {
+        for (const { program } of fleet.pods) program?.finish()
+      })
+  }),
   /** The new pod has no cache. */
   replace: step(4, ['pod'], ({ fleet }, which) => {
     fleet.remove(fleet.pod(which))

@@ -233,7 +233,7 @@ function countCurrent(ledger: Ledger, { fromMs }: WaitResult): number {
 }
 
 function hasLongBeenCurrent(ledger: Ledger, { expected }: WaitResult): boolean {
-  const sinceMs = ledger.nowMs() - leaseMs - ledger.setup.minReadyMs
+  const sinceMs = ledger.nowMs() - leaseMs - ledger.setup.probingMs
   const runs = ledger.podsAt(sinceMs).map((pod) => pod.runs.at(-1))
   return (
     runs.length >= expected &&
