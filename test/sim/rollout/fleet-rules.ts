@@ -64,7 +64,8 @@ function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   const isKilled = ({ ending }: Run) =>
     ending === 'fault' || (ending === 'probed' && setup.has('brutal'))
   const isServing = ({ readyMs, endMs, ending }: Run) =>
-    readyMs + setup.probingMs < startMs && endMs > (ending === 'fault' ? startMs : storedMs)
+    readyMs + setup.probingMs < startMs &&
+    endMs > (['fault', 'finished'].includes(ending) ? startMs : storedMs)
   const looksAlive = (each: Run) =>
     each.startMs < startMs && startMs < each.endMs + (isKilled(each) ? leaseMs : 0)
   return runs.some((each) => each.id === id && looksAlive(each)) && !runs.some(isServing)
