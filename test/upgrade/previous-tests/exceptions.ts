@@ -12,7 +12,15 @@ export interface Exception {
 }
 
 /** The tests of each release that must fail against the current build. */
-export const exceptions: Readonly<Record<string, readonly Exception[]>> = {}
+export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
+  '9af2316': [
+    {
+      file: 'cli/commands/run/supervisor.test.ts',
+      test: 'a rolling change from 1 to 2: admit, ready, exit 0, ready',
+      reason: 'It expects a wrong result: that a finished job rejects the change.',
+    },
+  ],
+}
 
 /** Private source files that are gone, but with which a release's tests make their fixtures. */
 export const fixtureSources: Readonly<Record<string, readonly string[]>> = {}
