@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { expect, onTestFailed, onTestFinished, vi } from 'vitest'
+import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { read } from '../../docs/pages.js'
 import { hostFlags } from '../../support/hosts.js'
 import { type BackupSetup, createCluster, sourced } from '../../support/init-cluster.js'
@@ -106,7 +106,7 @@ export class Operator {
       const { pid } = await this.launch(name)
       // These members share a machine.
       const probe = [entryPoint, ...upgradeStep(5).command.split(' '), `--pid=${pid}`]
-      await vi.waitFor(() => promisify(execFile)(process.execPath, probe), patience)
+      await expect.poll(() => promisify(execFile)(process.execPath, probe), patience).toBeDefined()
       problems.push(await this.#untilExpectedProblems(upgradeStep(6)))
       await bystanders.reconnected()
     }
@@ -115,19 +115,18 @@ export class Operator {
   }
 
   /** Waits until the step's command passes, and reports only problems that the step names. */
-  #untilExpectedProblems({ command, text }: ReturnType<typeof upgradeStep>): Promise<string[]> {
-    return vi.waitFor(async () => {
+  async #untilExpectedProblems({ command, text }: ReturnType<typeof upgradeStep>) {
+    let ids: string[] = []
+    const check = async () => {
       const { code, out, err } = await runLine(
         command,
         sourced('sh', this.folders.path('admin/env')),
       )
-      const ids = [...(out + err).matchAll(/(?:warning|critical): .* \((.+)\)$/gm)].map(
-        ([, id]) => id,
-      )
-      expect(code, out + err).toBe(0)
-      for (const id of ids) expect(text, out + err).toContain(`\`${id}\``)
-      return ids
-    }, patience)
+      ids = [...(out + err).matchAll(/(?:warning|critical): .* \((.+)\)$/gm)].map(([, id]) => id)
+      return { code, unexpected: ids.filter((id) => !text.includes(`\`${id}\``)) }
+    }
+    await expect.poll(check, patience).toEqual({ code: 0, unexpected: [] })
+    return ids
   }
 
   async untilPasses(line: string): Promise<void> {
