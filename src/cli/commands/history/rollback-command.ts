@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import { printedCommand } from '../../output/printed-command.js'
@@ -14,6 +15,9 @@ import { suggestBackup } from './backup-advice.js'
 import { changeOf, readDiff } from './diff-command.js'
 import { PrefixCheck, type Scope, scopeOf } from './diff-scope.js'
 import { Preview } from './preview.js'
+
+const downgradeNote =
+  'note: skipping a rollout record needs metastore 0.10.0 on every member, and rules out a downgrade below it'
 
 /** Runs `metastore rollback`. */
 export function runRollback(
@@ -81,6 +85,7 @@ async function readPreview(
   const check = new PrefixCheck(scope)
   let revision = 0
   let onlyDeletes = true
+  let skipsRecord = false
   const prefix = fromText(scope.name)
   let neighbors: string | undefined
   for await (const { diffs, toRevision } of readDiff(store, { ...scope.range, fromRevision })) {
@@ -89,6 +94,7 @@ async function readPreview(
       const change = changeOf(diff.after, diff.before)
       if (diff.leased) {
         await preview.skip(change.key)
+        skipsRecord ||= isRecordKey(change.key)
       } else {
         await preview.add(change)
         check.add(diff)
@@ -100,6 +106,7 @@ async function readPreview(
   const warnings = [
     await check.warning(store, revision),
     neighbors && `warning: ${neighbors}`,
+    skipsRecord && preview.count.total > 0 ? downgradeNote : undefined,
     onlyDeletes && preview.count.total > 0
       ? await emptyTarget(store, scope, fromRevision)
       : undefined,

@@ -57,3 +57,9 @@ test('the client leaves the rollout record out of a history, and marks it in a d
   const { changes } = await client.diff('shop/', { since: 2 })
   expect(changes).toMatchObject([{ key: record, leased: true }])
 })
+
+test('only a rollback that skips the record says that it rules out a downgrade', async () => {
+  expect(await output('rollback shop/ --to 1 --dry-run')).toContain('rules out a downgrade')
+  expect(await output('rollback shop/ --to 2 --dry-run')).not.toContain('downgrade')
+  expect(await output('rollback --key shop/color --to 1 --dry-run')).not.toContain('downgrade')
+})
