@@ -18,6 +18,8 @@ const soonFound = [
   'vote without a sync',
   'two votes in a term',
   'commit without a quorum',
+  'read ignores early commits',
+  'a learner commits early',
   'forwarded proposal proposed twice',
   'lease extension lost',
   'lease expires during a disk stall',

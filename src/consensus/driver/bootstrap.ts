@@ -252,6 +252,7 @@ function createRaft(
     preVote: true,
     checkQuorum: true,
     deferCommitUpdates: true,
+    earlyCommit: true,
     configuration,
     configurationIndex,
     hardState,

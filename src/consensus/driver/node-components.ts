@@ -178,6 +178,10 @@ export class NodeComponents implements ReadyHost {
     return this.#context.log.append(write)
   }
 
+  entriesPersisted(): void {
+    this.commitUpdates.logChanged(false)
+  }
+
   logReplaced(): void {
     this.snapshotReceiver.installed()
     this.membership.snapshotInstalled()
@@ -202,7 +206,7 @@ export class NodeComponents implements ReadyHost {
   readyProcessed({ entries }: Ready): void {
     this.commitReads.appliedTo(this.#context.raft.logStatus.commit)
     this.snapshotReceiver.readyProcessed()
-    this.commitUpdates.readyProcessed(entries.length > 0)
+    this.commitUpdates.logChanged(entries.length > 0)
   }
 
   dropped(message: PeerMessage, problem: string): void {

@@ -328,8 +328,9 @@ export class RaftNode {
   #tick(): void {
     const nowMs = this.#options.clock.nowMs()
     this.#components.proposals.expire(nowMs)
-    this.#components.reads.expire(nowMs)
-    this.#components.commitReads.expire(nowMs)
+    const { commit } = this.#raft.logStatus
+    this.#components.reads.tick(nowMs, commit)
+    this.#components.commitReads.tick(nowMs, commit)
     this.#raft.tick()
     this.#components.elections.tick()
     this.#components.health.tick()

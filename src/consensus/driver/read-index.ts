@@ -18,11 +18,12 @@ type LinearizableReadsOptions = Pick<
 
 /**
  * Serves local linearizable reads. Waiting reads share one ReadIndex round, in which the leader
- * confirms its leadership with a quorum and returns its commit index. They resolve once that index
+ * confirms its leadership with a quorum and returns a read index. They resolve once that index
  * is applied here. Reads that arrive during a round wait for the next.
  *
  * A follower asks the leader to run the round. Each attempt has a new ID, so a late response cannot
- * confirm newer reads.
+ * confirm newer reads. A follower's read index may name an entry that is never committed, so it asks
+ * again while that index is uncommitted: a later round is valid for earlier reads too.
  */
 export class LinearizableReads {
   readonly #options: LinearizableReadsOptions
@@ -35,14 +36,18 @@ export class LinearizableReads {
   #roundId = 0
   /** Ticks since the request to the leader. Undefined if this member runs the round itself. */
   #ticksSinceRequest: number | undefined
-  #confirmed: { readonly index: number; readonly reads: PendingRead[] }[] = []
+  /** In ascending order of index. */
+  #confirmed: { index: number; readonly reads: PendingRead[] }[] = []
+  /** The lowest index that reads waited for at the last tick. */
+  #awaitedIndex = 0
+  #mustAskAgain = false
 
   constructor(options: LinearizableReadsOptions) {
     this.#options = options
   }
 
   get hasWaiting(): boolean {
-    return this.#waiting.length > 0
+    return this.#waiting.length > 0 || this.#mustAskAgain
   }
 
   add({ signal, timeoutMs: requestedMs }: ReadIndexOptions): Promise<void> {
@@ -61,7 +66,7 @@ export class LinearizableReads {
 
   /** Starts a round for the waiting reads, unless one is in progress or no leader is known. */
   startRound(raft: Raft): void {
-    if (this.#waiting.length === 0 || this.#round.length > 0) return
+    if (!this.hasWaiting || this.#roundId !== 0) return
     const id = this.#options.nextId()
     const ownRound = raft.readIndex(id)
     if (!ownRound && !this.#askLeader(raft, id)) {
@@ -69,6 +74,7 @@ export class LinearizableReads {
       return
     }
     this.#roundId = id
+    this.#mustAskAgain = false
     this.#ticksSinceRequest = ownRound ? undefined : 0
     this.#round = this.#waiting
     this.#waiting = []
@@ -83,6 +89,9 @@ export class LinearizableReads {
   /** Called when a round was confirmed. */
   confirm({ requestId, index }: ReadState, applied: number): void {
     if (requestId !== this.#roundId) return
+    if (index < (this.#confirmed.at(-1)?.index ?? 0)) {
+      for (const earlier of this.#confirmed) earlier.index = Math.min(earlier.index, index)
+    }
     this.#confirmed.push({ index, reads: this.#round })
     this.#endRound()
     this.appliedTo(applied)
@@ -108,21 +117,20 @@ export class LinearizableReads {
     this.#endRound()
   }
 
-  /**
-   * Called on every tick. Also drops settled reads, because a round or an apply may take a long
-   * time.
-   */
-  expire(nowMs: number): void {
+  /** Also drops settled reads, because a round or an apply may take a long time. */
+  tick(nowMs: number, commit: number): void {
     this.#pending.expire(nowMs)
     if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter(isPending)
     if (this.#ticksSinceRequest !== undefined) {
       this.#ticksSinceRequest += 1
       if (this.#ticksSinceRequest >= this.#options.electionTicks) this.leaderChanged()
     }
-    if (this.#confirmed.length === 0) return
     this.#confirmed = this.#confirmed
       .map(({ index, reads }) => ({ index, reads: reads.filter(isPending) }))
       .filter(({ reads }) => reads.length > 0)
+    const index = this.#confirmed[0]?.index ?? 0
+    this.#mustAskAgain = index > commit && index === this.#awaitedIndex
+    this.#awaitedIndex = index
   }
 
   rejectAll(error: MetastoreError): void {

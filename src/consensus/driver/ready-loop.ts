@@ -34,6 +34,8 @@ export interface ReadyHost {
   snapshotInstalled(snapshot: SnapshotMetadata): void
   /** Writes the snapshot position, entries and hard state. Writes must complete in order. */
   persist(ready: Ready): Promise<void>
+  /** Called once Raft knows that entries are durable, which need not produce a Ready. */
+  entriesPersisted?(): void
   /** Called once a snapshot has durably replaced the log. */
   logReplaced?(): void
   confirmReads(states: readonly ReadState[]): void
@@ -227,7 +229,10 @@ export class ReadyLoop {
 
   #persisted(last: LogPosition | undefined, messages: readonly Message[]): void {
     const others: Message[] = []
-    if (last !== undefined) this.#raft.persisted(last.index, last.term)
+    if (last !== undefined) {
+      this.#raft.persisted(last.index, last.term)
+      this.#host.entriesPersisted?.()
+    }
     for (const message of messages) {
       if (message.to === this.#memberId) this.#raft.step(message)
       else others.push(message)

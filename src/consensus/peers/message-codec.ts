@@ -34,7 +34,7 @@ export function toWire(message: PeerMessage): WireMessage {
       wire.heartbeatRequest = { commit: message.commit, readRound: message.readRound }
       return wire
     case 'heartbeat-response':
-      wire.heartbeatResponse = { readRound: message.readRound }
+      wire.heartbeatResponse = { readRound: message.readRound, stable: message.stable }
       return wire
     case 'vote-request': {
       const { lastIndex, lastTerm, transfer } = message
@@ -95,7 +95,7 @@ function nodeMessageToWire(
 }
 
 function appendRequestToWire(message: OfType<'append-request'>): PeerAppendRequest {
-  const { previousIndex, previousTerm, commit } = message
+  const { previousIndex, previousTerm, commit, earlyCommit } = message
   const entries: PeerEntry[] = []
   let index = previousIndex
   let term = previousTerm
@@ -105,7 +105,7 @@ function appendRequestToWire(message: OfType<'append-request'>): PeerAppendReque
     entries.push({ data: asBuffer(entry.data), termStep: entry.term - term, kind })
     term = entry.term
   }
-  return { previousIndex, previousTerm, commit, entries }
+  return { previousIndex, previousTerm, commit, entries, earlyCommit }
 }
 
 function proposalsRefusedToWire(message: OfType<'proposals-refused'>): PeerProposalsRefused {
@@ -137,8 +137,9 @@ export function fromWire(wire: WireMessage, from: MemberId, to: MemberId): PeerM
     return { type: 'heartbeat-request', ...route, term, commit, readRound }
   }
   if (wire.heartbeatResponse !== undefined) {
-    const { readRound } = wire.heartbeatResponse
-    return isSafe(readRound) ? { type: 'heartbeat-response', ...route, term, readRound } : undefined
+    const { readRound, stable } = wire.heartbeatResponse
+    if (!isSafe(readRound) || !isSafe(stable ?? 0)) return undefined
+    return { type: 'heartbeat-response', ...route, term, readRound, stable }
   }
   return electionMessageFromWire(wire, term, route) ?? nodeMessageFromWire(wire, term, route)
 }
@@ -196,8 +197,9 @@ function appendRequestFromWire(
   term: number,
   route: Route,
 ): PeerMessage | undefined {
-  const { previousIndex, previousTerm, commit } = wire
+  const { previousIndex, previousTerm, commit, earlyCommit } = wire
   if (!isSafe(previousIndex) || !isSafe(previousTerm) || !isSafe(commit)) return undefined
+  if (!isSafe(earlyCommit ?? 0)) return undefined
   const entries: Entry[] = []
   let index = previousIndex
   let entryTerm = previousTerm
@@ -210,7 +212,16 @@ function appendRequestFromWire(
   }
   // Both are monotonic, so checking the last values is enough.
   if (!isSafe(index) || !isSafe(entryTerm)) return undefined
-  return { type: 'append-request', ...route, term, previousIndex, previousTerm, entries, commit }
+  return {
+    type: 'append-request',
+    ...route,
+    term,
+    previousIndex,
+    previousTerm,
+    entries,
+    commit,
+    earlyCommit,
+  }
 }
 
 function proposalsRefusedFromWire(

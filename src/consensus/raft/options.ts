@@ -76,6 +76,11 @@ export interface RaftOptions {
    */
   readonly deferCommitUpdates?: boolean
   /**
+   * A follower that forms a quorum with the leader commits an entry once both have synced it. Takes
+   * effect between members that both set it. Defaults to false.
+   */
+  readonly earlyCommit?: boolean
+  /**
    * The configuration at `applied` or later. A new member with an empty log uses the group's
    * initial configuration.
    */

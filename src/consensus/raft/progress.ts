@@ -20,7 +20,7 @@ export class Progress {
   probeSent = false
   /** Forces an append even without new entries, because an earlier one may have been lost. */
   mustSendAppend = false
-  /** The commit index in the last append. */
+  /** The commit index in the last append, or its `earlyCommit`. */
   sentCommit = 0
   /** The latest ReadIndex round that the member has confirmed. */
   confirmedReadRound = 0
@@ -42,6 +42,11 @@ export class Progress {
   constructor(next: number, limits: InflightLimits) {
     this.next = next
     this.inflights = new Inflights(limits)
+  }
+
+  /** Whether the member responded, or was added, within the last two quorum check intervals. */
+  get isActive(): boolean {
+    return this.recentActive || this.wasActive
   }
 
   /** `lastIndex` is the leader's last index, and `commit` is the commit index to propagate. */

@@ -16,6 +16,15 @@ export function reachedByQuorum(
   return Math.min(incoming, reachedByMajority(configuration.votersOutgoing, reached))
 }
 
+/** Whether two members are enough for a quorum. */
+export function isQuorumOfTwo(
+  configuration: Configuration,
+  one: MemberId,
+  other: MemberId,
+): boolean {
+  return reachedByQuorum(configuration, (id) => Number(id === one || id === other)) === 1
+}
+
 /** `votes` maps each responder to whether it granted its vote. Non-voters are ignored. */
 export function countVotes(
   configuration: Configuration,

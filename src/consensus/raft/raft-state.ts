@@ -1,5 +1,6 @@
 import { invariant } from '../../base/errors/errors.js'
 import type { Random } from '../../base/random.js'
+import { EarlyCommits } from './early-commit.js'
 import { RaftLog } from './log.js'
 import type { RaftLimits, RaftOptions } from './options.js'
 import { ProgressTracker } from './progress.js'
@@ -26,6 +27,7 @@ export class RaftState {
   readonly checkQuorum: boolean
   readonly validateChanges: boolean
   readonly deferCommitUpdates: boolean
+  readonly earlyCommit: boolean
   readonly log: RaftLog
   readonly outbox = new Outbox()
   readonly #random: Random
@@ -42,6 +44,8 @@ export class RaftState {
   #ticksWithoutLeader = 0
   #electionTimeoutTicks = 0
   #failoverTicksLeft = 0
+  /** The highest `earlyCommit` that this member has accepted in the current term. */
+  #earlyCommitIndex = 0
 
   constructor(options: RaftOptions) {
     invariant(options.id !== noMember, 'a member has an id')
@@ -58,6 +62,7 @@ export class RaftState {
     this.checkQuorum = options.checkQuorum ?? false
     this.validateChanges = options.validateChanges ?? true
     this.deferCommitUpdates = options.deferCommitUpdates ?? false
+    this.earlyCommit = options.earlyCommit ?? false
     this.#random = options.random
     this.#configuration = options.configuration
     this.#configurationIndex = Math.max(options.applied, options.configurationIndex ?? 0)
@@ -169,7 +174,13 @@ export class RaftState {
     this.#changeRole('leader', this.id)
     const { configuration, id, log, limits } = this
     const tracker = new ProgressTracker(configuration, id, log.lastIndex, limits)
-    this.#leaderState = new LeaderState(tracker, log.lastIndex, this.deferCommitUpdates)
+    const earlyCommits = new EarlyCommits(id, tracker, this.heartbeatTicks)
+    this.#leaderState = new LeaderState(
+      tracker,
+      earlyCommits,
+      log.lastIndex,
+      this.deferCommitUpdates,
+    )
     return this.#leaderState
   }
 
@@ -183,6 +194,17 @@ export class RaftState {
     this.#leaderId = leaderId
     this.#ticksWithoutLeader = 0
     this.#failoverTicksLeft = 0
+  }
+
+  /** Called with the `earlyCommit` of an accepted append. */
+  allowEarlyCommit(index: number): void {
+    this.#earlyCommitIndex = Math.max(this.#earlyCommitIndex, index)
+    this.commitEarly()
+  }
+
+  /** Commits the entries that both the leader and this follower have synced. */
+  commitEarly(): void {
+    this.log.commitTo(Math.min(this.#earlyCommitIndex, this.log.stable))
   }
 
   /** Lasts until the voters that did not see the leader go down have timed out too. */
@@ -227,6 +249,7 @@ export class RaftState {
     if (term === this.#term) return
     this.#vote = noMember
     this.#failoverTicksLeft = 0
+    this.#earlyCommitIndex = 0
     this.#term = term
   }
 
@@ -247,7 +270,7 @@ export class RaftState {
 /** One round of heartbeats for ReadIndex, and the reads that it serves. */
 interface ReadRound {
   readonly round: number
-  /** The commit index when the round began. */
+  /** The highest index that any member can have committed when the round began. */
   readonly index: number
   readonly requestIds: readonly number[]
 }
@@ -255,6 +278,7 @@ interface ReadRound {
 /** Leader-only state, discarded on stepping down. */
 export class LeaderState {
   readonly tracker: ProgressTracker
+  readonly earlyCommits: EarlyCommits
   readonly commitUpdates: CommitUpdates
   /** Index of the empty entry that started this leader's term. */
   readonly termStartIndex: number
@@ -269,7 +293,7 @@ export class LeaderState {
   ticksSinceQuorumCheck = 0
   /** Reads for the next ReadIndex round. */
   newReads: number[] = []
-  /** The rounds that a quorum has not confirmed yet, oldest first. */
+  /** The rounds that are not complete yet, oldest first. */
   readRounds: ReadRound[] = []
   /** The number of the latest round. The first of a term is 1. */
   lastReadRound = 0
@@ -279,8 +303,14 @@ export class LeaderState {
   transfer: { readonly to: MemberId; ticks: number } | undefined
 
   /** `lastIndex` is the last log index at election time. */
-  constructor(tracker: ProgressTracker, lastIndex: number, deferCommitUpdates: boolean) {
+  constructor(
+    tracker: ProgressTracker,
+    earlyCommits: EarlyCommits,
+    lastIndex: number,
+    deferCommitUpdates: boolean,
+  ) {
     this.tracker = tracker
+    this.earlyCommits = earlyCommits
     this.termStartIndex = lastIndex + 1
     this.commitUpdates = new CommitUpdates(deferCommitUpdates, this.termStartIndex)
     this.pendingChangeIndex = lastIndex

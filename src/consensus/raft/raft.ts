@@ -11,6 +11,7 @@ import { type LeaderState, RaftState } from './raft-state.js'
 import { addRead, beginReadRound, confirmByRequest, mayBeginReadRound } from './read-index.js'
 import {
   advanceCommit,
+  committableIndex,
   hasAppendsToSend,
   hasSnapshotTargets,
   isCommitUpdateDeferred,
@@ -75,6 +76,7 @@ export class Raft {
     if (leaderState.ticksSinceHeartbeat >= member.heartbeatTicks)
       sendHeartbeats(member, leaderState)
     tickTransfer(member, leaderState)
+    if (member.earlyCommit) tickEarlyCommits(member, leaderState)
     if (member.checkQuorum) checkQuorum(member, leaderState)
   }
 
@@ -117,7 +119,8 @@ export class Raft {
    * true, a later Ready contains a {@link ReadState} with `requestId`, unless leadership is lost
    * first. Returns false if this member is not the leader or too many reads are pending.
    *
-   * With a `requester`, the result is valid only for reads that reached it before it asked.
+   * With a `requester`, the result is valid only for reads that reached it before it asked. With
+   * `earlyCommit`, that index may never be committed, so the requester must ask again after a while.
    */
   readIndex(requestId: number, requester?: ReadRequester): boolean {
     const member = this.#member
@@ -146,8 +149,10 @@ export class Raft {
 
   /** Makes the next Ready send the commit index to all members, despite `deferCommitUpdates`. */
   sendCommitUpdate(): void {
-    const { leaderState, log } = this.#member
-    leaderState?.commitUpdates.markUrgent(log.commit, log.commit)
+    const { leaderState } = this.#member
+    if (leaderState === undefined) return
+    const index = committableIndex(this.#member, leaderState)
+    leaderState.commitUpdates.markUrgent(index, index)
   }
 
   /** Gives up leadership, if this member has it, without naming a successor. */
@@ -168,6 +173,7 @@ export class Raft {
    * A false report is harmless unless a quorum makes it, which costs an election. Needs `preVote`.
    */
   reportDown(id: MemberId): number | undefined {
+    this.#member.leaderState?.earlyCommits.reportDown(id)
     return reportDown(this.#member, id)
   }
 
@@ -233,6 +239,7 @@ export class Raft {
   persisted(index: number, term: number): void {
     const { log, leaderState } = this.#member
     log.stableTo(index, term)
+    this.#member.commitEarly()
     if (leaderState === undefined) return
     leaderState.tracker.ownLogStable(log.stable)
     advanceCommit(this.#member, leaderState)
@@ -273,8 +280,7 @@ export class Raft {
   progress(): MemberProgress[] {
     const { leaderState } = this.#member
     const others = leaderState === undefined ? [] : [...leaderState.tracker.others()]
-    return others.map(([id, { state, match, next, inflights, recentActive, wasActive }]) => {
-      const active = recentActive || wasActive
+    return others.map(([id, { state, match, next, inflights, isActive: active }]) => {
       return { id, state, match, next, appendsInFlight: inflights.count, active }
     })
   }
@@ -373,6 +379,13 @@ export class Raft {
     this.#lastSoftState = { role, leaderId }
     return this.#lastSoftState
   }
+}
+
+function tickEarlyCommits({ configuration, log }: RaftState, leaderState: LeaderState): void {
+  const { earlyCommits, termStartIndex, pendingChangeIndex } = leaderState
+  const isChanging = log.applied < pendingChangeIndex || configuration.votersOutgoing.length > 0
+  const isSettled = log.commit >= termStartIndex && !isChanging
+  earlyCommits.tick(configuration, log.lastIndex, isSettled)
 }
 
 /**

@@ -1,12 +1,12 @@
-import { reachedByQuorum } from './quorum.js'
+import { isQuorumOfTwo } from './quorum.js'
 import type { LeaderState, RaftState } from './raft-state.js'
 import { sendHeartbeats } from './replication.js'
-import type { MemberId, ReadRequester } from './types.js'
+import type { ReadRequester } from './types.js'
 
 /**
- * ReadIndex (Raft thesis 6.4) makes reads linearizable without a log entry. The leader records its
- * commit index and sends heartbeats. Once a quorum responds, no other leader can have acknowledged
- * a write before the read arrived, so the read is safe once that index is applied.
+ * ReadIndex (Raft thesis 6.4) makes reads linearizable without a log entry. The leader records the
+ * highest index that can be committed anywhere, and sends heartbeats. Once a quorum responds, no other
+ * leader can have acknowledged a write before the read arrived, so it is safe once that index is applied.
  *
  * Reads since the last Ready share one heartbeat round. Rounds are numbered so that late responses
  * cannot confirm a newer one.
@@ -31,10 +31,13 @@ export function confirmByRequest(
 ): boolean {
   const { commit } = member.log
   if (term !== member.term || commit < leaderState.termStartIndex) return false
-  const confirms = (id: MemberId) => (id === from || id === member.id ? 1 : 0)
-  if (reachedByQuorum(member.configuration, confirms) === 0) return false
-  leaderState.tracker.get(from)?.readsAt(commit)
-  member.outbox.addReadState({ requestId, index: commit })
+  if (!isQuorumOfTwo(member.configuration, member.id, from)) return false
+  const { earlyCommits, tracker } = leaderState
+  const index = earlyCommits.commitBound(commit)
+  // Any other follower could wait forever for an uncommitted index.
+  if (index > commit && !earlyCommits.isEnabledFor(from)) return false
+  tracker.get(from)?.readsAt(index)
+  member.outbox.addReadState({ requestId, index })
   return true
 }
 
@@ -50,7 +53,7 @@ export function beginReadRound(member: RaftState, leaderState: LeaderState): voi
   leaderState.lastReadRound += 1
   leaderState.readRounds.push({
     round: leaderState.lastReadRound,
-    index: member.log.commit,
+    index: leaderState.earlyCommits.commitBound(member.log.commit),
     requestIds: leaderState.newReads,
   })
   leaderState.newReads = []
@@ -59,16 +62,20 @@ export function beginReadRound(member: RaftState, leaderState: LeaderState): voi
   completeReads(member, leaderState)
 }
 
-/** Completes the reads of all rounds that a quorum has confirmed. */
+/** Completes the rounds that a quorum has confirmed, unless a follower may have been ahead of the leader. */
 export function completeReads(member: RaftState, leaderState: LeaderState): void {
+  if (leaderState.readRounds.length === 0) return
+  const { commit } = member.log
   const confirmed = leaderState.tracker.quorumReadRound()
   while (true) {
     const [oldest] = leaderState.readRounds
     if (oldest === undefined || oldest.round > confirmed) return
+    if (oldest.index > commit && leaderState.earlyCommits.mayHavePassed(commit, oldest.round))
+      return
     leaderState.readRounds.shift()
     leaderState.waitingReadCount -= oldest.requestIds.length
     for (const requestId of oldest.requestIds) {
-      member.outbox.addReadState({ requestId, index: oldest.index })
+      member.outbox.addReadState({ requestId, index: Math.min(oldest.index, commit) })
     }
   }
 }

@@ -53,40 +53,65 @@ export function rejectionOf(member: RaftState, sizeBytes: number): ProposalRejec
   return undefined
 }
 
+/** The highest index that an append can let a follower commit now: `to`, or else any. */
+export function committableIndex(
+  { log }: RaftState,
+  { earlyCommits }: LeaderState,
+  to?: MemberId,
+): number {
+  if (log.stable <= log.commit) return log.commit
+  const isEarly = to === undefined ? earlyCommits.isEnabled : earlyCommits.isEnabledFor(to)
+  return isEarly ? log.stable : log.commit
+}
+
 export function hasAppendsToSend(member: RaftState, leaderState: LeaderState): boolean {
-  return lacksAppend(member, leaderState, leaderState.commitUpdates.indexToSend(member.log.commit))
+  const commit = leaderState.commitUpdates.indexToSend(committableIndex(member, leaderState))
+  return lacksAppend(member, leaderState, commit)
 }
 
 /** Whether a deferred commit update is pending for any member. */
 export function isCommitUpdateDeferred(member: RaftState, leaderState: LeaderState): boolean {
-  const { commit } = member.log
+  const commit = committableIndex(member, leaderState)
   const sent = leaderState.commitUpdates.indexToSend(commit)
   return sent < commit && lacksAppend(member, leaderState, commit)
 }
 
-/** Whether any member needs an append, given that all should learn of `commit`. */
+/** Whether any member needs an append, given that all should learn of `commit` once they may. */
 function lacksAppend(member: RaftState, leaderState: LeaderState, commit: number): boolean {
-  for (const [, progress] of leaderState.tracker.others()) {
-    if (needsAppend(member, progress, commit)) return true
+  for (const [id, progress] of leaderState.tracker.others()) {
+    if (needsAppend(member, progress, commit, committableIndex(member, leaderState, id)))
+      return true
   }
   return false
 }
 
-function needsAppend({ log }: RaftState, progress: Progress, commit: number): boolean {
-  const wanted = progress.awaitsCommit(log.commit) ? log.commit : commit
+function needsAppend(
+  { log }: RaftState,
+  progress: Progress,
+  commit: number,
+  committable: number,
+): boolean {
+  const wanted = progress.awaitsCommit(committable) ? committable : Math.min(commit, committable)
   return progress.shouldSendAppend(log.lastIndex, wanted)
 }
 
 /** Sends each member at most one append. Remaining entries follow in a later Ready. */
 export function sendAppends(member: RaftState, leaderState: LeaderState): void {
-  const commit = leaderState.commitUpdates.indexToSend(member.log.commit)
+  const commit = leaderState.commitUpdates.indexToSend(committableIndex(member, leaderState))
   leaderState.commitUpdates.sent(commit)
   for (const [id, progress] of leaderState.tracker.others()) {
-    if (needsAppend(member, progress, commit)) sendAppend(member, id, progress)
+    const committable = committableIndex(member, leaderState, id)
+    if (needsAppend(member, progress, commit, committable))
+      sendAppend(member, leaderState, id, progress)
   }
 }
 
-function sendAppend(member: RaftState, to: MemberId, progress: Progress): void {
+function sendAppend(
+  member: RaftState,
+  leaderState: LeaderState,
+  to: MemberId,
+  progress: Progress,
+): void {
   const { log } = member
   progress.compacted(log.firstIndex)
   const previousIndex = progress.next - 1
@@ -94,6 +119,10 @@ function sendAppend(member: RaftState, to: MemberId, progress: Progress): void {
   invariant(previousTerm !== undefined, 'the entry preceding an append is in the log')
   const last = progress.maySendEntries ? log.lastIndex : previousIndex
   const entries = log.slice(progress.next, last, member.limits.maxAppendBytes)
+  const committable = committableIndex(member, leaderState, to)
+  const earlyCommit = Math.min(committable, previousIndex + entries.length)
+  const isEarly = earlyCommit > log.commit
+  if (isEarly) leaderState.earlyCommits.allowed(to, earlyCommit)
   const request: AppendRequest = {
     type: 'append-request',
     from: member.id,
@@ -103,12 +132,13 @@ function sendAppend(member: RaftState, to: MemberId, progress: Progress): void {
     previousTerm,
     entries,
     commit: log.commit,
+    earlyCommit: isEarly ? earlyCommit : undefined,
   }
   if (member.isCommittingChange) member.outbox.sendAfterPersist(request)
   else member.outbox.send(request)
   let bytes = 0
   for (const entry of entries) bytes += entry.data.byteLength
-  progress.sent(progress.next + entries.length, bytes, log.commit)
+  progress.sent(progress.next + entries.length, bytes, committable)
 }
 
 export function handleAppendRequest(member: RaftState, message: AppendRequest): void {
@@ -127,9 +157,12 @@ export function handleAppendRequest(member: RaftState, message: AppendRequest): 
   }
   log.merge(uncommittedEntries(message, log.commit))
   log.commitTo(Math.min(message.commit, last))
+  const earlyCommit = member.earlyCommit ? message.earlyCommit : undefined
+  if (earlyCommit !== undefined) member.allowEarlyCommit(earlyCommit)
   // The entries up to `last` were acknowledged when they arrived. If that response was lost, the
   // leader repeats this append after a heartbeat, and gets a response because `last` is committed.
-  const isCommitUpdate = message.entries.length === 0 && log.commit === last
+  const isCommitUpdate =
+    message.entries.length === 0 && (log.commit === last || earlyCommit === last)
   if (isCommitUpdate && member.deferCommitUpdates) return
   acceptAppend(member, message.from, last)
 }
@@ -254,6 +287,7 @@ export function handleHeartbeatRequest(member: RaftState, message: HeartbeatRequ
     to: message.from,
     term: member.term,
     readRound: message.readRound,
+    stable: member.earlyCommit ? member.log.stable : undefined,
   })
 }
 
@@ -270,6 +304,8 @@ export function handleHeartbeatResponse(
   progress.heartbeatAcknowledged(member.log.lastIndex)
   // A response confirms its own round and all earlier ones.
   progress.confirmedReadRound = Math.max(progress.confirmedReadRound, message.readRound)
+  if (message.stable !== undefined)
+    leaderState.earlyCommits.reported(message.from, message.readRound, message.stable)
 }
 
 export function hasSnapshotTargets({ tracker }: LeaderState): boolean {

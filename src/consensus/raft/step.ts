@@ -58,8 +58,8 @@ function handleFollowerResponse(
     if (leaderState.transfer?.to === message.from) continueTransfer(member, leaderState)
   } else {
     handleHeartbeatResponse(member, leaderState, message, progress)
-    completeReads(member, leaderState)
   }
+  completeReads(member, leaderState)
   handOverIfRemoved(member, leaderState, message.from)
 }
 
@@ -146,7 +146,7 @@ export function validate(member: RaftState, message: Message): string | undefine
       if (!areInRange(message.index, message.hintIndex, message.hintTerm)) return outOfRange
       return validateResponder(member, message) ?? validateFollowerResponse(member, message)
     case 'heartbeat-response':
-      if (!areInRange(message.readRound)) return outOfRange
+      if (!areInRange(message.readRound, message.stable ?? 0)) return outOfRange
       return validateResponder(member, message) ?? validateFollowerResponse(member, message)
     case 'append-request':
       return validateLeader(member, message) ?? validateAppend(member, message)
@@ -215,8 +215,9 @@ function validateHeartbeat(
 }
 
 function validateAppend(member: RaftState, message: AppendRequest): string | undefined {
-  const { previousIndex, previousTerm, entries, commit, term } = message
-  if (!areInRange(previousIndex, previousTerm, commit)) return outOfRange
+  const { previousIndex, previousTerm, entries, commit, earlyCommit = 0, term } = message
+  if (!areInRange(previousIndex, previousTerm, commit, earlyCommit)) return outOfRange
+  if (earlyCommit > previousIndex + entries.length) return 'early commit is beyond the append'
   if (previousTerm > term) return 'entry term exceeds the message term'
   let index = previousIndex
   let lastTerm = previousTerm

@@ -139,6 +139,8 @@ export type Message =
       readonly previousTerm: number
       readonly entries: readonly Entry[]
       readonly commit: number
+      /** The entries up to this index are committed as soon as the receiver has synced them. */
+      readonly earlyCommit?: number | undefined
     })
   | (MessageBase & {
       readonly type: 'append-response'
@@ -158,7 +160,12 @@ export type Message =
       /** The latest ReadIndex round, which the response confirms. 0 if no round is open. */
       readonly readRound: number
     })
-  | (MessageBase & { readonly type: 'heartbeat-response'; readonly readRound: number })
+  | (MessageBase & {
+      readonly type: 'heartbeat-response'
+      readonly readRound: number
+      /** The last index that is durable on the sender. Absent unless it supports early commit. */
+      readonly stable?: number | undefined
+    })
   /** Sent during a leadership transfer to make the receiver campaign immediately. */
   | (MessageBase & { readonly type: 'timeout-now' })
   | (MessageBase & { readonly type: 'snapshot-request'; readonly snapshot: SnapshotMetadata })

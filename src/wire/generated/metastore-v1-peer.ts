@@ -1442,6 +1442,7 @@ export interface PeerAppendRequest {
   previousTerm: number
   commit: number
   entries: readonly PeerEntry[]
+  earlyCommit: number | undefined
 }
 
 export const PeerAppendRequest: MessageCodec<PeerAppendRequest> = {
@@ -1451,6 +1452,7 @@ export const PeerAppendRequest: MessageCodec<PeerAppendRequest> = {
     previousTerm: init.previousTerm ?? 0,
     commit: init.commit ?? 0,
     entries: init.entries ?? [],
+    earlyCommit: init.earlyCommit,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1467,6 +1469,7 @@ function readPeerAppendRequest(reader: Reader): PeerAppendRequest {
   let previousTerm = 0
   let commit = 0
   const entries: PeerEntry[] = []
+  let earlyCommit: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1485,6 +1488,9 @@ function readPeerAppendRequest(reader: Reader): PeerAppendRequest {
         reader.leave(outer)
         break
       }
+      case 40:
+        earlyCommit = reader.uint64()
+        break
       default:
         reader.skip(tag)
     }
@@ -1494,10 +1500,12 @@ function readPeerAppendRequest(reader: Reader): PeerAppendRequest {
     previousTerm,
     commit,
     entries,
+    earlyCommit,
   }
 }
 
 function writePeerAppendRequest(message: PeerAppendRequest, writer: Writer): void {
+  if (message.earlyCommit !== undefined) writer.uint64(40, message.earlyCommit)
   for (let index = message.entries.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writePeerEntry(message.entries[index] as PeerEntry, writer)
@@ -1678,12 +1686,14 @@ function writePeerHeartbeatRequest(message: PeerHeartbeatRequest, writer: Writer
 
 export interface PeerHeartbeatResponse {
   readRound: number
+  stable: number | undefined
 }
 
 export const PeerHeartbeatResponse: MessageCodec<PeerHeartbeatResponse> = {
   name: 'metastore.v1.PeerHeartbeatResponse',
   create: (init = {}) => ({
     readRound: init.readRound ?? 0,
+    stable: init.stable,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1697,11 +1707,15 @@ export const PeerHeartbeatResponse: MessageCodec<PeerHeartbeatResponse> = {
 
 function readPeerHeartbeatResponse(reader: Reader): PeerHeartbeatResponse {
   let readRound = 0
+  let stable: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
       case 8:
         readRound = reader.uint64()
+        break
+      case 16:
+        stable = reader.uint64()
         break
       default:
         reader.skip(tag)
@@ -1709,10 +1723,12 @@ function readPeerHeartbeatResponse(reader: Reader): PeerHeartbeatResponse {
   }
   return {
     readRound,
+    stable,
   }
 }
 
 function writePeerHeartbeatResponse(message: PeerHeartbeatResponse, writer: Writer): void {
+  if (message.stable !== undefined) writer.uint64(16, message.stable)
   if (message.readRound !== 0) writer.uint64(8, message.readRound)
 }
 

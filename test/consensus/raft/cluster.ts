@@ -105,6 +105,9 @@ export interface TestMemberOptions {
   readonly preVote?: boolean
   readonly checkQuorum?: boolean
   readonly validateChanges?: boolean
+  readonly deferCommitUpdates?: boolean
+  /** Called at each start, which can be with another release. */
+  readonly earlyCommit?: () => boolean
 }
 
 /** A member with its disk and state machine. The test performs each driver step. */
@@ -256,6 +259,8 @@ export class TestMember {
       preVote: this.#options.preVote ?? false,
       checkQuorum: this.#options.checkQuorum ?? false,
       validateChanges: this.#options.validateChanges ?? true,
+      deferCommitUpdates: this.#options.deferCommitUpdates ?? false,
+      earlyCommit: this.#options.earlyCommit?.() ?? false,
       configuration: this.configurationAt(applied),
       hardState: this.disk.hardState,
       log: { previous: this.disk.previous, entries: this.disk.entries },

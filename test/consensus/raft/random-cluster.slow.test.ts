@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   configurationOf,
   decodeChange,
@@ -9,11 +9,15 @@ import {
   noMember,
   type Ready,
 } from '../../../src/consensus/raft/index.js'
+import {
+  learnerCommitsEarly,
+  readAtLeaderCommit,
+} from '../../sim/planted-bugs/early-commit-bugs.js'
 import { cases } from '../../support/effort.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { Cluster, type TestMember } from './cluster.js'
 
-const event = fc.tuple(fc.nat(211), fc.nat(999), fc.nat(999))
+const event = fc.tuple(fc.nat(219), fc.nat(999), fc.nat(999))
 // Without `noBias` most runs would be too short for anything to happen.
 const run = fc.noBias(fc.array(event, { maxLength: 2_000, size: 'max' }))
 
@@ -30,18 +34,13 @@ describe('a cluster with random faults', () => {
       snapshots: 0,
       changes: 0,
       joint: 0,
+      earlyCommits: 0,
     }
     fc.assert(
       fc.property(fc.nat(), run, (seed, events) => {
         const cluster = new RandomCluster(seed)
         for (const each of events) cluster.perform(each)
-        seen.elections += cluster.seen.elections
-        seen.replacedTails += cluster.seen.replacedTails
-        seen.reads += cluster.seen.reads
-        seen.changes += cluster.seen.changes
-        seen.joint += cluster.seen.joint
-        seen.snapshots += cluster.seen.snapshots
-        seen.committed += cluster.seen.committed
+        for (const name of Object.keys(seen)) seen[name] += cluster.seen[name]
         cluster.heal()
       }),
       // Shrinking thousands of events takes so long that a failure looks like a hang.
@@ -55,6 +54,20 @@ describe('a cluster with random faults', () => {
     expect(seen.joint).toBeGreaterThan(15)
     expect(seen.snapshots).toBeGreaterThan(2)
     expect(seen.committed).toBeGreaterThan(500)
+    expect(seen.earlyCommits).toBeGreaterThan(20)
+  })
+
+  it.each([
+    [readAtLeaderCommit.name, readAtLeaderCommit, /sees what was committed before it/],
+    [learnerCommitsEarly.name, learnerCommitsEarly, /is durable on a quorum/],
+  ])('finds a planted bug: %s', (_name, { inject }, violation) => {
+    onTestFinished(inject())
+    const isSafe = fc.property(fc.nat(), run, (seed, events) => {
+      const cluster = new RandomCluster(seed)
+      for (const each of events) cluster.perform(each)
+    })
+    const { errorInstance } = fc.check(isSafe, { endOnFailure: true, numRuns: 1000, seed: 1 })
+    expect(String(errorInstance)).toMatch(violation)
   })
 })
 
@@ -70,6 +83,7 @@ const healingRounds = 400
 /**
  * A cluster in which messages are lost, repeated and reordered, disks are slow and members crash. Depending on the seed
  * it has three fixed members, or five that are added and removed, with or without PreVote and CheckQuorum.
+ * With some seeds, a member can start on a release without early commit.
  */
 class RandomCluster {
   readonly #cluster = new Cluster()
@@ -90,11 +104,13 @@ class RandomCluster {
     snapshots: 0,
     changes: 0,
     joint: 0,
+    earlyCommits: 0,
   }
 
   constructor(seed: number) {
     const configuration = configurationOf(voters)
     this.#changes = seed % 3 !== 0
+    const releases = seededRandom(seed)
     const present = this.#changes ? ids : voters
     this.#members = present.map((id) =>
       this.#cluster.add({
@@ -103,6 +119,8 @@ class RandomCluster {
         electionTicks,
         preVote: seed % 2 === 1,
         checkQuorum: seed % 4 >= 2,
+        deferCommitUpdates: seed % 7 < 3,
+        earlyCommit: () => seed % 5 < 3 || releases.below(3) > 0,
         random: seededRandom(seed * 31 + Number(id)),
         limits: {
           maxAppendBytes: 6,
@@ -137,6 +155,8 @@ class RandomCluster {
     else if (kind < 204) this.#change(member, second)
     else if (kind < 206) member.appliesByHand = !member.appliesByHand
     else if (kind < 211) member.apply()
+    else if (kind < 213) this.#exchangeHeartbeats()
+    else if (kind < 219) this.#replicateTo(member)
     else if (second % 2 === 0) member.raft.forgetLeader()
     else member.raft.reportDown(member.raft.status().leaderId)
   }
@@ -210,7 +230,10 @@ class RandomCluster {
       this.#snapshots.push({ member, to })
     }
     this.seen.reads += ready.readStates.length
-    this.seen.committed = this.#cluster.safety.committedIndex
+    const { committedIndex } = this.#cluster.safety
+    const isFirst = committedIndex > this.seen.committed && ready.softState === undefined
+    if (isFirst && member.raft.status().role === 'follower') this.seen.earlyCommits += 1
+    this.seen.committed = committedIndex
   }
 
   #count({ committedEntries, snapshot }: Ready): void {
@@ -234,9 +257,11 @@ class RandomCluster {
     return from !== this.#isolated && to !== this.#isolated
   }
 
-  #deliverAll(): void {
-    const messages = this.#cluster.network.filter((message) => this.#reaches(message))
-    this.#cluster.network = this.#cluster.network.filter((message) => !this.#reaches(message))
+  #deliverAll(to?: MemberId): void {
+    const arrives = (message: Message) =>
+      this.#reaches(message) && message.to === (to ?? message.to)
+    const messages = this.#cluster.network.filter(arrives)
+    this.#cluster.network = this.#cluster.network.filter((message) => !arrives(message))
     for (const message of messages) this.#cluster.deliver(message)
   }
 
@@ -245,6 +270,29 @@ class RandomCluster {
       for (const member of this.#members) this.#work(member)
       this.#deliverAll()
     }
+  }
+
+  #leaders(): TestMember[] {
+    return this.#members.filter(({ raft }) => raft.status().role === 'leader')
+  }
+
+  /** Early commit begins at the tick after a heartbeat response. */
+  #exchangeHeartbeats(): void {
+    for (const { raft } of this.#leaders()) raft.tick()
+    this.#calm()
+    for (const { raft } of this.#leaders()) raft.tick()
+  }
+
+  /** Stores a new entry on the leader and one member, and leaves the response in flight. */
+  #replicateTo(member: TestMember): void {
+    this.#propose(member, 1)
+    for (const leader of this.#leaders()) {
+      this.#work(leader)
+      leader.raft.sendCommitUpdate()
+      this.#work(leader)
+    }
+    this.#deliverAll(member.id)
+    this.#work(member)
   }
 
   #pickMessage(number: number): Message | undefined {

@@ -1,6 +1,7 @@
 import { runSeed } from '../run/run-seed.js'
 import { archiveBugs } from './archive-bugs.js'
 import { authBugs } from './auth-bugs.js'
+import { learnerCommitsEarly, readAtLeaderCommit } from './early-commit-bugs.js'
 import { historyBugs } from './history-bugs.js'
 import { leaseBugs } from './lease-bugs.js'
 import { memberBugs } from './member-bugs.js'
@@ -13,6 +14,8 @@ import { storeBugs } from './store-bugs.js'
 
 export const plantedBugs: readonly PlantedBug[] = [
   ...raftBugs,
+  readAtLeaderCommit,
+  learnerCommitsEarly,
   ...nodeBugs,
   ...storeBugs,
   ...authBugs,

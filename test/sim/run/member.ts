@@ -118,7 +118,7 @@ export class SimulatedMember {
 
   start(): void {
     if (this.running || this.isOutOfService) return
-    const { scenario, members, note } = this.#world
+    const { scenario, members, note, network } = this.#world
     const isInitial = this.#position >= 0
     const names = isInitial ? scenario.members : members.map(({ name }) => name)
     const flags = [
@@ -129,6 +129,8 @@ export class SimulatedMember {
     ]
     note(`${this.name} starts`)
     this.predatesHistory = this.#release() === releaseBeforeHistory
+    if ((this.#release() ?? newRelease) === newRelease) network.withoutEarlyCommit.delete(this.name)
+    else network.withoutEarlyCommit.add(this.name)
     const sign = this.#position % 2 === 0 ? -1 : 1
     const drift = (sign * scenario.driftPerThousand) / 1000
     this.machine.start(flags, {

@@ -94,6 +94,8 @@ export class SimulatedNetwork {
   onSnapshot: () => void = () => {}
   /** Called when a peer request has been handled successfully. */
   onHandled: (groupId: bigint, request: Buffer) => void = () => {}
+  /** The machines whose release neither sends nor reads the fields of early commit. */
+  readonly withoutEarlyCommit = new Set<string>()
   readonly clock: Clock
   readonly random: Random
   /** The running members. */
@@ -216,7 +218,8 @@ export class SimulatedNetwork {
     })
   }
 
-  carry(sender: GroupEndpoint, message: PeerMessage): void {
+  carry(sender: GroupEndpoint, sent: PeerMessage): void {
+    const message = this.#asKnownTo(sender.host.machine, sent)
     this.onSent(message)
     const { lostPerThousand, duplicatedPerThousand } = this.conditions
     const to = this.machineOf(message.to)
@@ -293,7 +296,13 @@ export class SimulatedNetwork {
       if (endpoint === undefined) return
       this.onDelivered(message, sender.host.machine, to)
       if (message.type === 'proposals' && !endpoint.host.trusts(sender.host)) return
-      endpoint.take(sender, (receiver) => receiver.receive(message))
+      endpoint.take(sender, (receiver) => receiver.receive(this.#asKnownTo(to, message)))
     })
+  }
+
+  #asKnownTo(machine: string, message: PeerMessage): PeerMessage {
+    if (!this.withoutEarlyCommit.has(machine)) return message
+    if (message.type === 'append-request') return { ...message, earlyCommit: undefined }
+    return message.type === 'heartbeat-response' ? { ...message, stable: undefined } : message
   }
 }

@@ -31,8 +31,8 @@ export class CommitUpdateTimer {
     this.#onDue = onDue
   }
 
-  /** Called after every Ready. */
-  readyProcessed(hadEntries: boolean): void {
+  /** Called after every Ready, and after every sync, which can allow an early commit. */
+  logChanged(hadEntries: boolean): void {
     if (this.#stopped) return
     const { commit } = this.#raft.logStatus
     if (hadEntries || commit > this.#commit) {

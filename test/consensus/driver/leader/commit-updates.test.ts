@@ -103,10 +103,10 @@ test('a stopped timer schedules nothing', () => {
   const clock = new FakeClock()
   const raft = { commitUpdateDeferred: true, sendCommitUpdate: () => {}, logStatus: { commit: 0 } }
   const announcer = new CommitUpdateTimer(raft, clock, () => {})
-  announcer.readyProcessed(true)
-  announcer.readyProcessed(true)
+  announcer.logChanged(true)
+  announcer.logChanged(true)
   expect(clock.timerCount).toBe(1)
   announcer.stop()
-  announcer.readyProcessed(true)
+  announcer.logChanged(true)
   expect(clock.timerCount).toBe(0)
 })

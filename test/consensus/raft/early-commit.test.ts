@@ -1,0 +1,259 @@
+import { describe, expect, test } from 'vitest'
+import { configurationOf } from '../../../src/consensus/raft/index.js'
+import { seededRandom } from '../../support/seeded-random.js'
+import { Cluster } from './cluster.js'
+
+/** Elects member 1, and exchanges the heartbeats after which early commit begins. */
+function start({ voters = [1n, 2n, 3n], learners = [], older = [], checkQuorum = false } = {}) {
+  const cluster = new Cluster()
+  const configuration = { ...configurationOf(voters), learners }
+  const members = [...voters, ...learners].map((id) => {
+    const earlyCommit = () => !older.includes(id)
+    return cluster.add({ id, configuration, random: seededRandom(1), checkQuorum, earlyCommit })
+  })
+  const [leader] = members
+  /** The members whose disks complete no write. */
+  const stalled = new Set()
+  const reads = new Map()
+  let lastRead = 0
+  function work(member) {
+    do {
+      while (!stalled.has(member) && member.writes.length > 0) cluster.persist(member)
+      for (const { requestId, index } of cluster.takeReady(member).readStates)
+        reads.set(requestId, index)
+    } while (member.raft.hasReady() || (!stalled.has(member) && member.writes.length > 0))
+  }
+  /** Runs until nothing is left to do, and loses the messages that `arrives` rejects. */
+  function run(arrives = (_message) => true) {
+    do {
+      for (const message of cluster.network.splice(0).filter(arrives)) cluster.deliver(message)
+      for (const member of members) work(member)
+    } while (cluster.network.length > 0)
+  }
+  function tick(count, arrives?) {
+    for (let at = 0; at < count; at++) {
+      leader.raft.tick()
+      run(arrives)
+    }
+  }
+  /** Returns the entry's index. By default, the leader gets no response. */
+  function write(arrives = fromLeader) {
+    leader.raft.propose([{ data: Buffer.from('x') }])
+    run(arrives)
+    return leader.raft.logStatus.lastIndex
+  }
+  /** Returns a function that returns the read index, once there is one. */
+  function read(arrives?, through?) {
+    const id = ++lastRead
+    cluster.safety.readRequested(id)
+    leader.raft.readIndex(id, through && { from: through.id, term: through.raft.term })
+    run(arrives)
+    return () => reads.get(id)
+  }
+  const committedOn = (index) =>
+    members.filter(({ raft }) => raft.logStatus.commit >= index).map(({ id }) => id)
+  leader.raft.campaign()
+  run()
+  tick(2)
+  return { cluster, members, leader, stalled, run, tick, write, read, committedOn }
+}
+
+const fromLeader = ({ from }) => from === 1n
+const only =
+  (id) =>
+  ({ to }) =>
+    to === id
+const without =
+  (id) =>
+  ({ from, to }) =>
+    from !== id && to !== id
+const heartbeats = ({ type }) => type.startsWith('heartbeat')
+const change = (kind, id, transition = 'auto') => ({
+  changes: [{ kind, id }],
+  transition,
+  context: new Uint8Array(),
+})
+
+describe('a follower commits before the leader', () => {
+  test.each([
+    ['with three voters', {}, [2n, 3n]],
+    ['with two voters', { voters: [1n, 2n] }, [2n]],
+    ['but not with four', { voters: [1n, 2n, 3n, 4n] }, []],
+    ['but not with five', { voters: [1n, 2n, 3n, 4n, 5n] }, []],
+    ['unless it is a learner', { learners: [4n] }, [2n, 3n]],
+    ['unless it runs an older release', { older: [2n] }, [3n]],
+    ['unless the leader runs an older release', { older: [1n] }, []],
+  ])('%s', (_name, options, expected) => {
+    const { write, committedOn } = start(options)
+    expect(committedOn(write())).toEqual(expected)
+  })
+
+  test.each([
+    ['the leader', 0],
+    ['that follower', 1],
+  ])('only once %s has synced the entry', (_name, at) => {
+    const { members, stalled, run, write, committedOn } = start()
+    stalled.add(members[at])
+    const index = write(only(2n))
+    expect(committedOn(index)).toEqual([])
+    stalled.clear()
+    run(only(2n))
+    expect(committedOn(index)).toEqual([2n])
+  })
+
+  test('except while a membership change is pending', () => {
+    const { leader, tick, write, committedOn } = start({ learners: [4n] })
+    leader.raft.proposeConfigurationChange(change('remove', 4n))
+    const changeIndex = write() - 1
+    tick(1, heartbeats)
+    write()
+    expect(committedOn(changeIndex)).toEqual([])
+    tick(2)
+    expect(committedOn(write())).toEqual([2n, 3n])
+  })
+
+  test('except in joint consensus', () => {
+    const { leader, tick, write, committedOn } = start({ learners: [4n] })
+    leader.raft.proposeConfigurationChange(change('remove', 4n, 'explicit'))
+    tick(3)
+    expect(committedOn(write())).toEqual([])
+  })
+
+  test('only once the leader has committed an entry of its term', () => {
+    const { members, run, committedOn } = start()
+    const { raft } = members[1]
+    raft.campaign()
+    for (let tick = 0; tick < 3; tick++) {
+      run(({ type }) => type !== 'append-response')
+      raft.tick()
+    }
+    expect(raft.status().role).toBe('leader')
+    expect(committedOn(raft.logStatus.lastIndex)).toEqual([])
+  })
+
+  test("but never another leader's entry at the same index", () => {
+    const { cluster, members, stalled, run, write, committedOn } = start()
+    stalled.add(members[1])
+    const index = write(only(2n))
+    const entries = [{ index, term: 2, kind: 'normal', data: Buffer.from('y') }]
+    const previous = { previousIndex: index - 1, previousTerm: 1 }
+    cluster.deliver({
+      type: 'append-request',
+      from: 3n,
+      to: 2n,
+      term: 2,
+      ...previous,
+      entries,
+      commit: 0,
+    })
+    stalled.clear()
+    run(() => false)
+    expect(committedOn(index)).toEqual([])
+  })
+
+  test('and rejects an index that the append does not vouch for', () => {
+    const { raft } = start().members[1]
+    const route = { type: 'append-request', from: 1n, to: 2n, term: 1 }
+    const append = { ...route, previousIndex: 1, previousTerm: 1, entries: [], commit: 1 }
+    expect([1, 2, -1].map((earlyCommit) => raft.validate({ ...append, earlyCommit }))).toEqual([
+      undefined,
+      'early commit is beyond the append',
+      'field out of range',
+    ])
+  })
+})
+
+describe('a read sees what only one follower has committed', () => {
+  test('if the other one confirms the leader', () => {
+    const { write, read, tick } = start()
+    const index = write(only(2n))
+    const result = read((message) => heartbeats(message) && without(2n)(message))
+    expect(result()).toBeUndefined()
+    tick(1, without(2n))
+    expect(result()).toBe(index)
+  })
+
+  test('through the other one, without a heartbeat round', () => {
+    const { members, write, read } = start()
+    const index = write(only(2n))
+    expect(read(() => false, members[2])()).toBe(index)
+  })
+
+  test('through an older release, which gets only a committed index', () => {
+    const { members, write, read, tick } = start({ older: [3n] })
+    const index = write(only(2n))
+    const result = read(heartbeats, members[2])
+    expect(result()).toBeUndefined()
+    tick(1)
+    expect(result()).toBe(index)
+  })
+
+  test.each([false, true])('after it has forgotten that in a crash (downgraded: %s)', (isOlder) => {
+    const older = []
+    const { cluster, members, write, read, tick, committedOn } = start({ older })
+    const follower = members[1]
+    const { hardState } = follower.disk
+    const index = write(only(2n))
+    if (isOlder) older.push(2n)
+    follower.disk.hardState = hardState
+    cluster.restart(follower, 0)
+    expect(committedOn(index)).toEqual([])
+    const result = read(heartbeats)
+    expect(result()).toBeUndefined()
+    tick(1)
+    expect(result()).toBe(index)
+  })
+
+  test('despite a late response to an earlier round', () => {
+    const { cluster, write, read, run } = start()
+    const sent = []
+    read((message) => sent.push(message) > 0)
+    write(only(2n))
+    const result = read(heartbeats)
+    cluster.network.push(...sent.filter(({ type }) => type === 'heartbeat-response'))
+    run(heartbeats)
+    expect(result()).toBeUndefined()
+  })
+})
+
+describe('a read does not wait for an entry that cannot be committed', () => {
+  test("if both followers' disks are stalled", () => {
+    const { members, stalled, write, read } = start()
+    stalled.add(members[1]).add(members[2])
+    const index = write()
+    expect(read()()).toBe(index - 1)
+  })
+
+  test.each([
+    ['has been silent', ({ tick }) => tick(3, without(2n))],
+    ['is reported down', ({ leader }) => leader.raft.reportDown(2n)],
+  ])('if one follower %s and the disk of the other stalls', (_name, fail) => {
+    const group = start()
+    fail(group)
+    group.stalled.add(group.members[2])
+    const index = group.write(without(2n))
+    expect(group.read(without(2n))()).toBe(index - 1)
+  })
+
+  test('if one disk has stalled and the other follower then falls silent', () => {
+    const { members, stalled, write, read, tick } = start()
+    stalled.add(members[2])
+    write()
+    tick(3)
+    const index = write(without(2n))
+    expect(read(without(2n))()).toBe(index - 1)
+  })
+})
+
+test('early commit resumes after a stall, and while a follower stays down', () => {
+  const { members, stalled, write, tick, committedOn } = start({ checkQuorum: true })
+  stalled.add(members[2])
+  write()
+  tick(3)
+  expect(committedOn(write())).toEqual([])
+  stalled.clear()
+  tick(2)
+  expect(committedOn(write())).toEqual([2n, 3n])
+  tick(25, without(3n))
+  expect(committedOn(write(only(2n)))).toEqual([2n])
+})
