@@ -40,7 +40,12 @@ function retain(site: TopicSite, ms: number) {
 function statusOf({ cluster }: TopicSite, reachable = cluster.running): string {
   const reports = reachable.map((name) => {
     const { archive, status } = cluster.machine(name).port.services.statuses.own()
-    return { ...archive, name, hasLeader: status.leader !== 0n }
+    return {
+      ...archive,
+      name,
+      appliedRevision: status.header.revision,
+      hasLeader: status.leader !== 0n,
+    }
   })
   return describeArchive(summarizeArchive(reports)).join(', ')
 }

@@ -1,5 +1,11 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { describeArchive } from '../../../src/domain/problems/archive-summary.js'
+import { archiveOf } from '../../../src/domain/problems/backups.js'
+import { recover } from '../../../src/member/recover/recover.js'
+import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
+import { bucketUrl } from '../world/bucket.js'
+import { configurationOf, peerUrlOf } from '../world/machine.js'
 import { reliableNetwork } from '../world/network.js'
 import { durationMs, expectEqualData, leaderFirst, put, read } from './requests.js'
 
@@ -70,7 +76,7 @@ test('a read takes one round trip through any member while writes are in flight'
 describe('when only a follower knows that its write is committed', () => {
   /** The follower's acknowledgement is lost, and the other follower's disk is slow. */
   async function afterEarlyCommit(write, prepare = async (_group) => {}) {
-    const group = await startDistant(['--bcrypt-cost=4'])
+    const group = await startDistant()
     const { cluster, leader, follower, other } = group
     await prepare(group)
     const repair = diskFaults.stalled(cluster.machine(other))
@@ -110,6 +116,105 @@ describe('when only a follower knows that its write is committed', () => {
     cluster.heal()
     await expectEqualData(cluster)
   })
+
+  test.each(['leader', 'other'])('a new token is valid on the %s member', async (role) => {
+    // bcrypt runs on a real thread, which simulated time does not wait for.
+    using _hash = vi.spyOn(BcryptPasswords.prototype, 'hash').mockResolvedValue('hash')
+    using _matches = vi.spyOn(BcryptPasswords.prototype, 'matches').mockResolvedValue(true)
+    const root = { name: 'root', password: 'secret' }
+    const group = await afterEarlyCommit(
+      (store) => store.auth.authenticate(root),
+      async ({ cluster, leader }) => {
+        const { auth } = cluster.store(leader)
+        await cluster.complete(auth.change({ userAdd: { ...root, hashedPassword: '' } }))
+        await cluster.complete(auth.change({ userGrantRole: { user: 'root', role: 'root' } }))
+        await cluster.complete(auth.change({ enable: {} }))
+      },
+    )
+    const { token } = group.result
+    const { auth } = group.cluster.store(group[role])
+    const identify = () => auth.identify(() => ({ token }))
+    expect(identify().user).toBeUndefined()
+    await group.cluster.complete(auth.catchUp(identify(), () => token, {}))
+    expect(identify().user).toBe('root')
+  })
+
+  test('it survives the removal of that follower', async () => {
+    const { cluster, leader, follower, other } = await afterEarlyCommit(putNew)
+    const id = cluster.idOf(follower)
+    await cluster.complete(cluster.store(leader).cluster.removeMember({ id }))
+    expect(await read(cluster, other, 'key')).toBe('new')
+  })
+
+  test('it survives a leadership transfer to the other follower', async () => {
+    const { cluster, leader, other } = await afterEarlyCommit(putNew)
+    await cluster.complete(cluster.store(leader).moveLeader(cluster.idOf(other)))
+    expect(await read(cluster, other, 'key')).toBe('new')
+  })
+
+  test('nobody reports writes-lost when it meets a leader that has restarted', async () => {
+    const { cluster, leader, other } = await afterEarlyCommit(putNew)
+    for (const name of [leader, other]) cluster.kill(name, 'power')
+    await cluster.advance(1000)
+    for (const name of [leader, other]) cluster.launch(name)
+    await cluster.converged([leader, other])
+    cluster.heal()
+    await expectEqualData(cluster)
+    const { statuses } = cluster.machine(leader).port.services
+    const { findings } = (await cluster.complete(statuses.survey())).problems
+    expect(findings.map(({ id }) => id)).not.toContain('writes-lost')
+    expect(await read(cluster, other, 'key')).toBe('new')
+  })
+
+  test.each(['recover', '--force-new-cluster'])(
+    "%s keeps it if only the leader's disk is left",
+    async (how) => {
+      const { cluster, leader } = await afterEarlyCommit(putNew)
+      for (const name of cluster.running) cluster.kill(name, 'power')
+      if (how === 'recover') {
+        const configuration = configurationOf(cluster.flagsOf(leader))
+        const run = (environment) => recover(configuration, environment, {})
+        const { plan } = await cluster.complete(cluster.machine(leader).runCommand(run))
+        expect(plan).toMatchObject({ action: 'seed', source: 'local' })
+      }
+      await cluster.start(leader, how === 'recover' ? [] : [how])
+      expect(await read(cluster, leader, 'key')).toBe('new')
+    },
+  )
+})
+
+test('no follower commits a membership change before the leader', async () => {
+  const { cluster, leader } = await startDistant()
+  const commitOf = (name) => cluster.store(name).getRaftStatus().commit
+  const before = commitOf(leader)
+  const learner = { peerUrls: [peerUrlOf('d')], isLearner: true }
+  const adding = cluster.store(leader).cluster.addMember(learner)
+  const committedOn = () => cluster.running.filter((name) => commitOf(name) > before)
+  await cluster.until(() => committedOn().length > 0)
+  expect(committedOn()).toEqual([leader])
+  await cluster.complete(adding)
+})
+
+test('the backup is not up to date while its writer, the leader, trails a follower', async () => {
+  const flags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+  const { cluster, leader } = await startDistant(flags)
+  const summary = () =>
+    archiveOf(
+      cluster.running.map((name) => {
+        const details = cluster.machine(name).port.services.statuses.own()
+        return { member: { name }, status: details.status, details }
+      }),
+    )
+  await cluster.advance(10_000)
+  const { writer } = summary()
+  await cluster.complete(cluster.store(leader).moveLeader(cluster.idOf(writer)))
+  await cluster.advance(10_000)
+  expect(describeArchive(summary())).toContain('up to date')
+  const [, follower] = await leaderFirst(cluster)
+  await put(cluster, follower, 'key', 'new')
+  expect(describeArchive(summary())).toContain('1 s behind')
+  await cluster.advance(10_000)
+  expect(describeArchive(summary())).toContain('up to date')
 })
 
 describe.each(Object.entries(diskFaults))("with the followers' disks %s", (_name, inject) => {
