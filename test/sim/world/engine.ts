@@ -163,8 +163,11 @@ export class SimulatedEngine implements ReplaceableEngine {
   private later<Rows>(read: () => Rows | Promise<Rows>): Rows | Promise<Rows> {
     const rows = read()
     if (this.random.below(1000) >= slowReads) return rows
+    const result = Promise.resolve(rows)
+    // The read can fail during the delay, which must not count as an unhandled rejection.
+    result.catch(() => {})
     return new Promise((resolve, reject) => {
-      const give = () => Promise.resolve(rows).then(resolve, reject)
+      const give = () => result.then(resolve, reject)
       this.clock.schedule(this.random.below(slowReadMs * 10) / 10, give)
     })
   }
