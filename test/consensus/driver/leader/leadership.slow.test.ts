@@ -146,6 +146,9 @@ test('a closing leader transfers leadership first to avoid an election timeout',
   const group = await RaftGroup.start()
   const { id, node } = await group.leader()
   await group.settled()
+  // A leader that is replaced before its own sync completes cannot report the outcome of its writes.
+  const slowSync = new Promise<void>((resolve) => group.clock.schedule(20, resolve))
+  for (const follower of group.followers()) group.disks.get(follower.id).hung = slowSync
   const pending = Array.from({ length: 20 }, (_, at) =>
     node.propose(envelopeOf(Buffer.from(`${at}`)), undefined),
   )
