@@ -30,11 +30,13 @@ export function toWire(message: PeerMessage): WireMessage {
       wire.appendResponse = { matchIndex: index, reject, hintIndex, hintTerm }
       return wire
     }
-    case 'heartbeat-request':
-      wire.heartbeatRequest = { commit: message.commit, readRound: message.readRound }
+    case 'heartbeat-request': {
+      const { commit, readRound, revokedToken } = message
+      wire.heartbeatRequest = { commit, readRound, revokedToken }
       return wire
+    }
     case 'heartbeat-response':
-      wire.heartbeatResponse = { readRound: message.readRound, stable: message.stable }
+      wire.heartbeatResponse = { readRound: message.readRound, report: message.report }
       return wire
     case 'vote-request': {
       const { lastIndex, lastTerm, transfer } = message
@@ -95,7 +97,7 @@ function nodeMessageToWire(
 }
 
 function appendRequestToWire(message: OfType<'append-request'>): PeerAppendRequest {
-  const { previousIndex, previousTerm, commit, earlyCommit } = message
+  const { previousIndex, previousTerm, commit, permit } = message
   const entries: PeerEntry[] = []
   let index = previousIndex
   let term = previousTerm
@@ -105,7 +107,7 @@ function appendRequestToWire(message: OfType<'append-request'>): PeerAppendReque
     entries.push({ data: asBuffer(entry.data), termStep: entry.term - term, kind })
     term = entry.term
   }
-  return { previousIndex, previousTerm, commit, entries, earlyCommit }
+  return { previousIndex, previousTerm, commit, entries, permit }
 }
 
 function proposalsRefusedToWire(message: OfType<'proposals-refused'>): PeerProposalsRefused {
@@ -132,14 +134,14 @@ export function fromWire(wire: WireMessage, from: MemberId, to: MemberId): PeerM
     return { type: 'append-response', ...route, term, index, reject, hintIndex, hintTerm }
   }
   if (wire.heartbeatRequest !== undefined) {
-    const { commit, readRound } = wire.heartbeatRequest
-    if (!isSafe(commit) || !isSafe(readRound)) return undefined
-    return { type: 'heartbeat-request', ...route, term, commit, readRound }
+    const { commit, readRound, revokedToken } = wire.heartbeatRequest
+    if (!isSafe(commit) || !isSafe(readRound) || !isSafe(revokedToken)) return undefined
+    return { type: 'heartbeat-request', ...route, term, commit, readRound, revokedToken }
   }
   if (wire.heartbeatResponse !== undefined) {
-    const { readRound, stable } = wire.heartbeatResponse
-    if (!isSafe(readRound) || !isSafe(stable ?? 0)) return undefined
-    return { type: 'heartbeat-response', ...route, term, readRound, stable }
+    const { readRound, report } = wire.heartbeatResponse
+    if (!isSafe(readRound) || !isSafe(report?.stable) || !isSafe(report?.token)) return undefined
+    return { type: 'heartbeat-response', ...route, term, readRound, report }
   }
   return electionMessageFromWire(wire, term, route) ?? nodeMessageFromWire(wire, term, route)
 }
@@ -197,9 +199,9 @@ function appendRequestFromWire(
   term: number,
   route: Route,
 ): PeerMessage | undefined {
-  const { previousIndex, previousTerm, commit, earlyCommit } = wire
+  const { previousIndex, previousTerm, commit, permit } = wire
   if (!isSafe(previousIndex) || !isSafe(previousTerm) || !isSafe(commit)) return undefined
-  if (!isSafe(earlyCommit ?? 0)) return undefined
+  if (!isSafe(permit?.lastIndex)) return undefined
   const entries: Entry[] = []
   let index = previousIndex
   let entryTerm = previousTerm
@@ -220,7 +222,7 @@ function appendRequestFromWire(
     previousTerm,
     entries,
     commit,
-    earlyCommit,
+    permit,
   }
 }
 
@@ -257,7 +259,7 @@ function entryKindOf(kind: number): Entry['kind'] | undefined {
 }
 
 /** Whether a JavaScript number holds this index, term or id exactly. The protocol has no negative numbers. */
-function isSafe(value: number): boolean {
+function isSafe(value: number = 0): boolean {
   return value <= Number.MAX_SAFE_INTEGER
 }
 

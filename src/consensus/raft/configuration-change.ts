@@ -99,7 +99,7 @@ export function leaveJoint(member: RaftState, leaderState: LeaderState): void {
  */
 function changeAppended(member: RaftState, leaderState: LeaderState, index: number): void {
   leaderState.pendingChangeIndex = index
-  leaderState.earlyCommits.suspend()
+  leaderState.permits.suspend()
   leaderState.commitUpdates.markUrgent(index, index)
   leaderState.ownRemovalIndex = findOwnRemoval(member)
 }

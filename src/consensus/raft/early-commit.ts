@@ -1,72 +1,131 @@
+// `README.md` has the rules of early commit, and the safety argument.
+
+import type { RaftLog } from './log.js'
 import type { Progress, ProgressTracker } from './progress.js'
 import { isQuorumOfTwo } from './quorum.js'
-import type { Configuration, MemberId } from './types.js'
+import type { CommitPermit, Configuration, MemberId, PermitReport } from './types.js'
 
 /** After more heartbeat intervals than this, a follower counts as silent, or its disk as stalled. */
 const patienceHeartbeats = 2
 
-/** What a follower has been told about the leader's disk, and what it has reported about its own. */
-class Follower {
-  isEnabled = false
-  /** The highest `earlyCommit` that was sent to it. */
-  allowed = 0
-  /** The latest ReadIndex round in which it reported its stable index, and that index. */
-  reportedRound = 0
-  reportedStable = 0
-  ticksSinceReport = Number.POSITIVE_INFINITY
-  /** For how long `match` has stayed the same although entries are missing. */
-  stalledTicks = 0
-  match = 0
+/** The follower's side: commits the entries that both it and the leader have synced. */
+export class PermitHolder {
+  readonly #log: RaftLog
+  #token: number
+  /** The highest index that is permitted in this term and with this token. */
+  #index = 0
 
-  tick({ match }: Progress, lastIndex: number): void {
-    this.ticksSinceReport += 1
-    this.stalledTicks = match === this.match && match < lastIndex ? this.stalledTicks + 1 : 0
-    this.match = match
+  /** `token` is random, so that a restart voids the permits in flight. */
+  constructor(log: RaftLog, token: number) {
+    this.#log = log
+    this.#token = token
+  }
+
+  /** Called with the permit of an accepted append. Returns whether it is valid. */
+  accept({ lastIndex, token }: CommitPermit): boolean {
+    if (token !== this.#token) return false
+    this.#index = Math.max(this.#index, lastIndex)
+    this.commit()
+    return true
+  }
+
+  /** Called after each sync. */
+  commit(): void {
+    this.#log.commitTo(Math.min(this.#index, this.#log.stable))
+  }
+
+  termChanged(): void {
+    this.#index = 0
+  }
+
+  /** Handles a heartbeat of `term`, and returns the report for its response. */
+  report(term: number, revokedToken: number | undefined): PermitReport {
+    if (revokedToken === this.#token) {
+      this.#token += 1
+      this.#index = 0
+    }
+    const { stable } = this.#log
+    return {
+      stable: this.#log.matches(stable, term) ? stable : 0,
+      token: this.#token,
+      revokedToken,
+    }
   }
 }
 
-/**
- * The leader's side of early commit: which followers may commit an entry before the leader does,
- * and how far ahead they can be. `README.md` has the rules and the safety argument.
- */
-export class EarlyCommits {
+/** What the leader knows of one follower's permits. */
+class Follower {
+  isEnabled = false
+  /** The token of every permit above the leader's commit index. */
+  token = 0
+  /** The highest index that the follower can have committed with a permit. */
+  permitted = 0
+  /** The latest ReadIndex round to which it responded with a report. */
+  reportedRound = 0
+  ticksSinceReport = Number.POSITIVE_INFINITY
+  /** For how long its match index has stayed the same although it lacks entries. */
+  stalledTicks = 0
+  #match = 0
+
+  tick({ match }: Progress, lastIndex: number): void {
+    this.ticksSinceReport += 1
+    this.stalledTicks = match === this.#match && match < lastIndex ? this.stalledTicks + 1 : 0
+    this.#match = match
+  }
+}
+
+/** The leader's side: which followers get permits, and how far ahead of the leader they can be. */
+export class PermitIssuer {
   readonly #leaderId: MemberId
+  readonly #log: RaftLog
   readonly #tracker: ProgressTracker
   readonly #patienceTicks: number
   readonly #followers = new Map<MemberId, Follower>()
   #isEnabled = false
-  #highestAllowed = 0
 
-  constructor(leaderId: MemberId, tracker: ProgressTracker, heartbeatTicks: number) {
+  constructor(leaderId: MemberId, log: RaftLog, tracker: ProgressTracker, heartbeatTicks: number) {
     this.#leaderId = leaderId
+    this.#log = log
     this.#tracker = tracker
     this.#patienceTicks = patienceHeartbeats * heartbeatTicks
-  }
-
-  /** Whether any follower may commit early. */
-  get isEnabled(): boolean {
-    return this.#isEnabled
   }
 
   isEnabledFor(id: MemberId): boolean {
     return this.#isEnabled && this.#followers.get(id)?.isEnabled === true
   }
 
+  /** The highest index that an append can let a follower commit now: `id`, or else any follower. */
+  committable(id?: MemberId): number {
+    const { stable, commit } = this.#log
+    if (stable <= commit) return commit
+    return (id === undefined ? this.#isEnabled : this.isEnabledFor(id)) ? stable : commit
+  }
+
+  /** Returns the permit, if any, for an append that ends at `lastIndex`. */
+  issue(id: MemberId, lastIndex: number): CommitPermit | undefined {
+    const index = Math.min(this.committable(id), lastIndex)
+    if (index <= this.#log.commit) return undefined
+    const follower = this.#followerOf(id)
+    follower.permitted = Math.max(follower.permitted, index)
+    return { lastIndex: index, token: follower.token }
+  }
+
   /**
-   * Chooses the followers that may commit early. `isSettled` is whether the leader has committed an
+   * Chooses the followers that get permits. `isSettled` is whether the leader has committed an
    * entry of its term, and no membership change is in progress.
    */
-  tick(configuration: Configuration, lastIndex: number, isSettled: boolean): void {
+  tick(configuration: Configuration, isSettled: boolean): void {
     let hasStalledVoter = false
     let hasEnabled = false
     for (const [id, progress] of this.#tracker.others()) {
       const follower = this.#followerOf(id)
+      follower.tick(progress, this.#log.lastIndex)
       const isQuorum = isQuorumOfTwo(configuration, this.#leaderId, id)
-      follower.tick(progress, lastIndex)
-      follower.isEnabled = isQuorum && follower.ticksSinceReport <= this.#patienceTicks
+      const isSilent = follower.ticksSinceReport > this.#patienceTicks
+      const isStalled = progress.isActive && follower.stalledTicks > this.#patienceTicks
+      follower.isEnabled = isQuorum && !isSilent && progress.state === 'replicate'
       hasEnabled ||= follower.isEnabled
-      hasStalledVoter ||=
-        isQuorum && progress.isActive && follower.stalledTicks > this.#patienceTicks
+      hasStalledVoter ||= isQuorum && isStalled
     }
     this.#isEnabled = isSettled && hasEnabled && !hasStalledVoter
   }
@@ -76,39 +135,47 @@ export class EarlyCommits {
     this.#isEnabled = false
   }
 
-  /** Excludes a follower until it responds again. */
-  reportDown(id: MemberId): void {
+  /** Stops a follower's permits until it reports again. */
+  exclude(id: MemberId): void {
     const follower = this.#followers.get(id)
     if (follower === undefined) return
     follower.isEnabled = false
     follower.ticksSinceReport = Number.POSITIVE_INFINITY
   }
 
-  /** Records that a follower was allowed to commit up to `index`. */
-  allowed(id: MemberId, index: number): void {
+  /** The token for a heartbeat to revoke, if the follower gets no more permits but may hold one. */
+  tokenToRevoke(id: MemberId): number | undefined {
+    const follower = this.#followers.get(id)
+    const mayHold = follower !== undefined && follower.permitted > this.#log.commit
+    return mayHold && !this.isEnabledFor(id) ? follower.token : undefined
+  }
+
+  /** Records a heartbeat response's report. Returns the index that it acknowledges. */
+  reported(id: MemberId, readRound: number, { stable, token, revokedToken }: PermitReport): number {
     const follower = this.#followerOf(id)
-    follower.allowed = Math.max(follower.allowed, index)
-    this.#highestAllowed = Math.max(this.#highestAllowed, index)
+    const synced = Math.min(follower.permitted, stable)
+    follower.reportedRound = Math.max(follower.reportedRound, readRound)
+    if (revokedToken === follower.token) follower.permitted = synced
+    if (follower.permitted <= this.#log.commit) follower.token = token
+    if (token === follower.token) follower.ticksSinceReport = 0
+    else this.exclude(id)
+    return synced
   }
 
-  /** Records the stable index in a heartbeat response. */
-  reported(id: MemberId, readRound: number, stable: number): void {
-    const follower = this.#followerOf(id)
-    follower.ticksSinceReport = 0
-    if (readRound < follower.reportedRound) return
-    follower.reportedRound = readRound
-    follower.reportedStable = stable
+  /** The highest index that any member can have committed in this term. */
+  commitBound(): number {
+    let bound = this.#log.commit
+    for (const { permitted } of this.#followers.values()) bound = Math.max(bound, permitted)
+    return bound
   }
 
-  /** Returns the highest index that any member can have committed, given the leader's `commit`. */
-  commitBound(commit: number): number {
-    return Math.max(commit, this.#highestAllowed)
-  }
-
-  /** Whether a follower can have committed beyond `commit` before a ReadIndex round began. */
-  mayHavePassed(commit: number, readRound: number): boolean {
-    for (const { allowed, reportedRound, reportedStable } of this.#followers.values()) {
-      if (allowed > commit && (reportedRound < readRound || reportedStable > commit)) return true
+  /** Whether a follower can have passed the leader's commit index before a ReadIndex round began. */
+  mayBeAhead(readRound: number): boolean {
+    const { commit } = this.#log
+    for (const [id, { permitted, reportedRound }] of this.#followers) {
+      if (permitted <= commit) continue
+      // A leader that is being removed can leave acknowledged entries uncommitted.
+      if (reportedRound < readRound || (this.#tracker.get(id)?.match ?? 0) > commit) return true
     }
     return false
   }

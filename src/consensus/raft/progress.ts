@@ -20,7 +20,7 @@ export class Progress {
   probeSent = false
   /** Forces an append even without new entries, because an earlier one may have been lost. */
   mustSendAppend = false
-  /** The commit index in the last append, or its `earlyCommit`. */
+  /** The commit index in the last append, or the index of its permit. */
   sentCommit = 0
   /** The latest ReadIndex round that the member has confirmed. */
   confirmedReadRound = 0

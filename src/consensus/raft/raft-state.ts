@@ -1,6 +1,6 @@
 import { invariant } from '../../base/errors/errors.js'
 import type { Random } from '../../base/random.js'
-import { EarlyCommits } from './early-commit.js'
+import { PermitHolder, PermitIssuer } from './early-commit.js'
 import { RaftLog } from './log.js'
 import type { RaftLimits, RaftOptions } from './options.js'
 import { ProgressTracker } from './progress.js'
@@ -27,8 +27,9 @@ export class RaftState {
   readonly checkQuorum: boolean
   readonly validateChanges: boolean
   readonly deferCommitUpdates: boolean
-  readonly earlyCommit: boolean
   readonly log: RaftLog
+  /** Undefined without `earlyCommit`. */
+  readonly permitHolder: PermitHolder | undefined
   readonly outbox = new Outbox()
   readonly #random: Random
   #configuration: Configuration
@@ -44,8 +45,6 @@ export class RaftState {
   #ticksWithoutLeader = 0
   #electionTimeoutTicks = 0
   #failoverTicksLeft = 0
-  /** The highest `earlyCommit` that this member has accepted in the current term. */
-  #earlyCommitIndex = 0
 
   constructor(options: RaftOptions) {
     invariant(options.id !== noMember, 'a member has an id')
@@ -62,7 +61,6 @@ export class RaftState {
     this.checkQuorum = options.checkQuorum ?? false
     this.validateChanges = options.validateChanges ?? true
     this.deferCommitUpdates = options.deferCommitUpdates ?? false
-    this.earlyCommit = options.earlyCommit ?? false
     this.#random = options.random
     this.#configuration = options.configuration
     this.#configurationIndex = Math.max(options.applied, options.configurationIndex ?? 0)
@@ -72,6 +70,8 @@ export class RaftState {
       options.applied,
       options.poolBytes,
     )
+    if (options.earlyCommit)
+      this.permitHolder = new PermitHolder(this.log, options.random.below(2 ** 32))
     // A vote in the last term of the log would have been stored with that term.
     this.#term = Math.max(options.hardState.term, this.log.lastTerm)
     this.#vote = this.#term === options.hardState.term ? options.hardState.vote : noMember
@@ -174,13 +174,8 @@ export class RaftState {
     this.#changeRole('leader', this.id)
     const { configuration, id, log, limits } = this
     const tracker = new ProgressTracker(configuration, id, log.lastIndex, limits)
-    const earlyCommits = new EarlyCommits(id, tracker, this.heartbeatTicks)
-    this.#leaderState = new LeaderState(
-      tracker,
-      earlyCommits,
-      log.lastIndex,
-      this.deferCommitUpdates,
-    )
+    const permits = new PermitIssuer(id, log, tracker, this.heartbeatTicks)
+    this.#leaderState = new LeaderState(tracker, permits, log.lastIndex, this.deferCommitUpdates)
     return this.#leaderState
   }
 
@@ -194,17 +189,6 @@ export class RaftState {
     this.#leaderId = leaderId
     this.#ticksWithoutLeader = 0
     this.#failoverTicksLeft = 0
-  }
-
-  /** Called with the `earlyCommit` of an accepted append. */
-  allowEarlyCommit(index: number): void {
-    this.#earlyCommitIndex = Math.max(this.#earlyCommitIndex, index)
-    this.commitEarly()
-  }
-
-  /** Commits the entries that both the leader and this follower have synced. */
-  commitEarly(): void {
-    this.log.commitTo(Math.min(this.#earlyCommitIndex, this.log.stable))
   }
 
   /** Lasts until the voters that did not see the leader go down have timed out too. */
@@ -249,8 +233,8 @@ export class RaftState {
     if (term === this.#term) return
     this.#vote = noMember
     this.#failoverTicksLeft = 0
-    this.#earlyCommitIndex = 0
     this.#term = term
+    this.permitHolder?.termChanged()
   }
 
   #changeRole(role: Role, leaderId: MemberId): void {
@@ -278,7 +262,7 @@ interface ReadRound {
 /** Leader-only state, discarded on stepping down. */
 export class LeaderState {
   readonly tracker: ProgressTracker
-  readonly earlyCommits: EarlyCommits
+  readonly permits: PermitIssuer
   readonly commitUpdates: CommitUpdates
   /** Index of the empty entry that started this leader's term. */
   readonly termStartIndex: number
@@ -305,12 +289,12 @@ export class LeaderState {
   /** `lastIndex` is the last log index at election time. */
   constructor(
     tracker: ProgressTracker,
-    earlyCommits: EarlyCommits,
+    permits: PermitIssuer,
     lastIndex: number,
     deferCommitUpdates: boolean,
   ) {
     this.tracker = tracker
-    this.earlyCommits = earlyCommits
+    this.permits = permits
     this.termStartIndex = lastIndex + 1
     this.commitUpdates = new CommitUpdates(deferCommitUpdates, this.termStartIndex)
     this.pendingChangeIndex = lastIndex

@@ -8,10 +8,15 @@ import {
 import { campaign, reportDown, tickTransfer, transferLeadership } from './election.js'
 import type { RaftOptions } from './options.js'
 import { type LeaderState, RaftState } from './raft-state.js'
-import { addRead, beginReadRound, confirmByRequest, mayBeginReadRound } from './read-index.js'
+import {
+  addRead,
+  beginReadRound,
+  blockedReadRound,
+  confirmByRequest,
+  mayBeginReadRound,
+} from './read-index.js'
 import {
   advanceCommit,
-  committableIndex,
   hasAppendsToSend,
   hasSnapshotTargets,
   isCommitUpdateDeferred,
@@ -76,7 +81,7 @@ export class Raft {
     if (leaderState.ticksSinceHeartbeat >= member.heartbeatTicks)
       sendHeartbeats(member, leaderState)
     tickTransfer(member, leaderState)
-    if (member.earlyCommit) tickEarlyCommits(member, leaderState)
+    if (member.permitHolder !== undefined) tickPermits(member, leaderState)
     if (member.checkQuorum) checkQuorum(member, leaderState)
   }
 
@@ -130,6 +135,12 @@ export class Raft {
     return addRead(member, leaderState, requestId)
   }
 
+  /** The oldest ReadIndex round that waits only because a follower may have committed early, or 0. */
+  get blockedReadRound(): number {
+    const { leaderState } = this.#member
+    return leaderState === undefined ? 0 : blockedReadRound(leaderState)
+  }
+
   /**
    * Starts transferring leadership to another voter. Proposals are rejected during the transfer,
    * which is aborted after one election timeout; {@link status} shows the outcome. A leader that is
@@ -151,7 +162,7 @@ export class Raft {
   sendCommitUpdate(): void {
     const { leaderState } = this.#member
     if (leaderState === undefined) return
-    const index = committableIndex(this.#member, leaderState)
+    const index = leaderState.permits.committable()
     leaderState.commitUpdates.markUrgent(index, index)
   }
 
@@ -173,7 +184,7 @@ export class Raft {
    * A false report is harmless unless a quorum makes it, which costs an election. Needs `preVote`.
    */
   reportDown(id: MemberId): number | undefined {
-    this.#member.leaderState?.earlyCommits.reportDown(id)
+    this.#member.leaderState?.permits.exclude(id)
     return reportDown(this.#member, id)
   }
 
@@ -239,7 +250,7 @@ export class Raft {
   persisted(index: number, term: number): void {
     const { log, leaderState } = this.#member
     log.stableTo(index, term)
-    this.#member.commitEarly()
+    this.#member.permitHolder?.commit()
     if (leaderState === undefined) return
     leaderState.tracker.ownLogStable(log.stable)
     advanceCommit(this.#member, leaderState)
@@ -381,11 +392,11 @@ export class Raft {
   }
 }
 
-function tickEarlyCommits({ configuration, log }: RaftState, leaderState: LeaderState): void {
-  const { earlyCommits, termStartIndex, pendingChangeIndex } = leaderState
+function tickPermits({ configuration, log }: RaftState, leaderState: LeaderState): void {
+  const { permits, termStartIndex, pendingChangeIndex } = leaderState
   const isChanging = log.applied < pendingChangeIndex || configuration.votersOutgoing.length > 0
   const isSettled = log.commit >= termStartIndex && !isChanging
-  earlyCommits.tick(configuration, log.lastIndex, isSettled)
+  permits.tick(configuration, isSettled)
 }
 
 /**

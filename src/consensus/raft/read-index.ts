@@ -32,10 +32,10 @@ export function confirmByRequest(
   const { commit } = member.log
   if (term !== member.term || commit < leaderState.termStartIndex) return false
   if (!isQuorumOfTwo(member.configuration, member.id, from)) return false
-  const { earlyCommits, tracker } = leaderState
-  const index = earlyCommits.commitBound(commit)
+  const { permits, tracker } = leaderState
+  const index = permits.commitBound()
   // Any other follower could wait forever for an uncommitted index.
-  if (index > commit && !earlyCommits.isEnabledFor(from)) return false
+  if (index > commit && !permits.isEnabledFor(from)) return false
   tracker.get(from)?.readsAt(index)
   member.outbox.addReadState({ requestId, index })
   return true
@@ -53,7 +53,7 @@ export function beginReadRound(member: RaftState, leaderState: LeaderState): voi
   leaderState.lastReadRound += 1
   leaderState.readRounds.push({
     round: leaderState.lastReadRound,
-    index: leaderState.earlyCommits.commitBound(member.log.commit),
+    index: leaderState.permits.commitBound(),
     requestIds: leaderState.newReads,
   })
   leaderState.newReads = []
@@ -70,12 +70,16 @@ export function completeReads(member: RaftState, leaderState: LeaderState): void
   while (true) {
     const [oldest] = leaderState.readRounds
     if (oldest === undefined || oldest.round > confirmed) return
-    if (oldest.index > commit && leaderState.earlyCommits.mayHavePassed(commit, oldest.round))
-      return
+    if (oldest.index > commit && leaderState.permits.mayBeAhead(oldest.round)) return
     leaderState.readRounds.shift()
     leaderState.waitingReadCount -= oldest.requestIds.length
     for (const requestId of oldest.requestIds) {
       member.outbox.addReadState({ requestId, index: Math.min(oldest.index, commit) })
     }
   }
+}
+
+/** The oldest round that a quorum has confirmed but that waits for a commit, or 0. */
+export function blockedReadRound({ readRounds: [oldest], tracker }: LeaderState): number {
+  return oldest !== undefined && oldest.round <= tracker.quorumReadRound() ? oldest.round : 0
 }

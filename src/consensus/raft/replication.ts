@@ -53,25 +53,14 @@ export function rejectionOf(member: RaftState, sizeBytes: number): ProposalRejec
   return undefined
 }
 
-/** The highest index that an append can let a follower commit now: `to`, or else any. */
-export function committableIndex(
-  { log }: RaftState,
-  { earlyCommits }: LeaderState,
-  to?: MemberId,
-): number {
-  if (log.stable <= log.commit) return log.commit
-  const isEarly = to === undefined ? earlyCommits.isEnabled : earlyCommits.isEnabledFor(to)
-  return isEarly ? log.stable : log.commit
-}
-
 export function hasAppendsToSend(member: RaftState, leaderState: LeaderState): boolean {
-  const commit = leaderState.commitUpdates.indexToSend(committableIndex(member, leaderState))
+  const commit = leaderState.commitUpdates.indexToSend(leaderState.permits.committable())
   return lacksAppend(member, leaderState, commit)
 }
 
 /** Whether a deferred commit update is pending for any member. */
 export function isCommitUpdateDeferred(member: RaftState, leaderState: LeaderState): boolean {
-  const commit = committableIndex(member, leaderState)
+  const commit = leaderState.permits.committable()
   const sent = leaderState.commitUpdates.indexToSend(commit)
   return sent < commit && lacksAppend(member, leaderState, commit)
 }
@@ -79,8 +68,7 @@ export function isCommitUpdateDeferred(member: RaftState, leaderState: LeaderSta
 /** Whether any member needs an append, given that all should learn of `commit` once they may. */
 function lacksAppend(member: RaftState, leaderState: LeaderState, commit: number): boolean {
   for (const [id, progress] of leaderState.tracker.others()) {
-    if (needsAppend(member, progress, commit, committableIndex(member, leaderState, id)))
-      return true
+    if (needsAppend(member, progress, commit, leaderState.permits.committable(id))) return true
   }
   return false
 }
@@ -97,10 +85,10 @@ function needsAppend(
 
 /** Sends each member at most one append. Remaining entries follow in a later Ready. */
 export function sendAppends(member: RaftState, leaderState: LeaderState): void {
-  const commit = leaderState.commitUpdates.indexToSend(committableIndex(member, leaderState))
+  const commit = leaderState.commitUpdates.indexToSend(leaderState.permits.committable())
   leaderState.commitUpdates.sent(commit)
   for (const [id, progress] of leaderState.tracker.others()) {
-    const committable = committableIndex(member, leaderState, id)
+    const committable = leaderState.permits.committable(id)
     if (needsAppend(member, progress, commit, committable))
       sendAppend(member, leaderState, id, progress)
   }
@@ -119,10 +107,7 @@ function sendAppend(
   invariant(previousTerm !== undefined, 'the entry preceding an append is in the log')
   const last = progress.maySendEntries ? log.lastIndex : previousIndex
   const entries = log.slice(progress.next, last, member.limits.maxAppendBytes)
-  const committable = committableIndex(member, leaderState, to)
-  const earlyCommit = Math.min(committable, previousIndex + entries.length)
-  const isEarly = earlyCommit > log.commit
-  if (isEarly) leaderState.earlyCommits.allowed(to, earlyCommit)
+  const { permits } = leaderState
   const request: AppendRequest = {
     type: 'append-request',
     from: member.id,
@@ -132,13 +117,13 @@ function sendAppend(
     previousTerm,
     entries,
     commit: log.commit,
-    earlyCommit: isEarly ? earlyCommit : undefined,
+    permit: permits.issue(to, previousIndex + entries.length),
   }
   if (member.isCommittingChange) member.outbox.sendAfterPersist(request)
   else member.outbox.send(request)
   let bytes = 0
   for (const entry of entries) bytes += entry.data.byteLength
-  progress.sent(progress.next + entries.length, bytes, committable)
+  progress.sent(progress.next + entries.length, bytes, permits.committable(to))
 }
 
 export function handleAppendRequest(member: RaftState, message: AppendRequest): void {
@@ -157,12 +142,13 @@ export function handleAppendRequest(member: RaftState, message: AppendRequest): 
   }
   log.merge(uncommittedEntries(message, log.commit))
   log.commitTo(Math.min(message.commit, last))
-  const earlyCommit = member.earlyCommit ? message.earlyCommit : undefined
-  if (earlyCommit !== undefined) member.allowEarlyCommit(earlyCommit)
+  const { permit } = message
+  const isPermitted = permit !== undefined && member.permitHolder?.accept(permit) === true
   // The entries up to `last` were acknowledged when they arrived. If that response was lost, the
   // leader repeats this append after a heartbeat, and gets a response because `last` is committed.
   const isCommitUpdate =
-    message.entries.length === 0 && (log.commit === last || earlyCommit === last)
+    message.entries.length === 0 &&
+    (log.commit === last || (isPermitted && permit.lastIndex === last))
   if (isCommitUpdate && member.deferCommitUpdates) return
   acceptAppend(member, message.from, last)
 }
@@ -274,6 +260,7 @@ export function sendHeartbeats(member: RaftState, leaderState: LeaderState): voi
       term: member.term,
       commit: Math.min(commit, progress.match),
       readRound,
+      revokedToken: leaderState.permits.tokenToRevoke(to),
     })
   }
 }
@@ -287,7 +274,7 @@ export function handleHeartbeatRequest(member: RaftState, message: HeartbeatRequ
     to: message.from,
     term: member.term,
     readRound: message.readRound,
-    stable: member.earlyCommit ? member.log.stable : undefined,
+    report: member.permitHolder?.report(member.term, message.revokedToken),
   })
 }
 
@@ -302,10 +289,26 @@ export function handleHeartbeatResponse(
     'a response matches a request that the leader sent',
   )
   progress.heartbeatAcknowledged(member.log.lastIndex)
+  handleReport(member, leaderState, message, progress)
   // A response confirms its own round and all earlier ones.
   progress.confirmedReadRound = Math.max(progress.confirmedReadRound, message.readRound)
-  if (message.stable !== undefined)
-    leaderState.earlyCommits.reported(message.from, message.readRound, message.stable)
+}
+
+/** A report also acknowledges entries, because a repeated append response would wait for the disk. */
+function handleReport(
+  member: RaftState,
+  leaderState: LeaderState,
+  { from, readRound, report }: HeartbeatResponse,
+  progress: Progress,
+): void {
+  if (report === undefined) {
+    leaderState.permits.exclude(from)
+    return
+  }
+  const synced = leaderState.permits.reported(from, readRound, report)
+  if (synced <= progress.match) return
+  progress.accepted(synced, member.log.firstIndex)
+  advanceCommit(member, leaderState)
 }
 
 export function hasSnapshotTargets({ tracker }: LeaderState): boolean {

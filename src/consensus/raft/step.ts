@@ -146,7 +146,8 @@ export function validate(member: RaftState, message: Message): string | undefine
       if (!areInRange(message.index, message.hintIndex, message.hintTerm)) return outOfRange
       return validateResponder(member, message) ?? validateFollowerResponse(member, message)
     case 'heartbeat-response':
-      if (!areInRange(message.readRound, message.stable ?? 0)) return outOfRange
+      if (!areInRange(message.readRound, message.report?.stable ?? 0, message.report?.token ?? 0))
+        return outOfRange
       return validateResponder(member, message) ?? validateFollowerResponse(member, message)
     case 'append-request':
       return validateLeader(member, message) ?? validateAppend(member, message)
@@ -215,9 +216,10 @@ function validateHeartbeat(
 }
 
 function validateAppend(member: RaftState, message: AppendRequest): string | undefined {
-  const { previousIndex, previousTerm, entries, commit, earlyCommit = 0, term } = message
-  if (!areInRange(previousIndex, previousTerm, commit, earlyCommit)) return outOfRange
-  if (earlyCommit > previousIndex + entries.length) return 'early commit is beyond the append'
+  const { previousIndex, previousTerm, entries, commit, term } = message
+  const permitted = message.permit?.lastIndex ?? 0
+  if (!areInRange(previousIndex, previousTerm, commit, permitted)) return outOfRange
+  if (permitted > previousIndex + entries.length) return 'the permit is beyond the append'
   if (previousTerm > term) return 'entry term exceeds the message term'
   let index = previousIndex
   let lastTerm = previousTerm

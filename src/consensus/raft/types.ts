@@ -106,6 +106,22 @@ export interface Ready {
   readonly snapshotTargets: readonly MemberId[]
 }
 
+/** Lets a follower commit the entries up to `lastIndex` as soon as it has synced them. */
+export interface CommitPermit {
+  readonly lastIndex: number
+  /** The permit is valid only while this is the follower's token. */
+  readonly token: number
+}
+
+/** What a follower that accepts permits adds to a heartbeat response. */
+export interface PermitReport {
+  /** Its last durable index, or 0 if that entry is of an earlier term. */
+  readonly stable: number
+  readonly token: number
+  /** Repeats the heartbeat's. */
+  readonly revokedToken: number | undefined
+}
+
 interface MessageBase {
   readonly from: MemberId
   readonly to: MemberId
@@ -139,8 +155,7 @@ export type Message =
       readonly previousTerm: number
       readonly entries: readonly Entry[]
       readonly commit: number
-      /** The entries up to this index are committed as soon as the receiver has synced them. */
-      readonly earlyCommit?: number | undefined
+      readonly permit?: CommitPermit | undefined
     })
   | (MessageBase & {
       readonly type: 'append-response'
@@ -159,12 +174,13 @@ export type Message =
       readonly commit: number
       /** The latest ReadIndex round, which the response confirms. 0 if no round is open. */
       readonly readRound: number
+      /** Voids the permits with this token. */
+      readonly revokedToken?: number | undefined
     })
   | (MessageBase & {
       readonly type: 'heartbeat-response'
       readonly readRound: number
-      /** The last index that is durable on the sender. Absent unless it supports early commit. */
-      readonly stable?: number | undefined
+      readonly report?: PermitReport | undefined
     })
   /** Sent during a leadership transfer to make the receiver campaign immediately. */
   | (MessageBase & { readonly type: 'timeout-now' })

@@ -1442,7 +1442,7 @@ export interface PeerAppendRequest {
   previousTerm: number
   commit: number
   entries: readonly PeerEntry[]
-  earlyCommit: number | undefined
+  permit: PeerCommitPermit | undefined
 }
 
 export const PeerAppendRequest: MessageCodec<PeerAppendRequest> = {
@@ -1452,7 +1452,7 @@ export const PeerAppendRequest: MessageCodec<PeerAppendRequest> = {
     previousTerm: init.previousTerm ?? 0,
     commit: init.commit ?? 0,
     entries: init.entries ?? [],
-    earlyCommit: init.earlyCommit,
+    permit: init.permit,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1469,7 +1469,7 @@ function readPeerAppendRequest(reader: Reader): PeerAppendRequest {
   let previousTerm = 0
   let commit = 0
   const entries: PeerEntry[] = []
-  let earlyCommit: number | undefined
+  let permit: PeerCommitPermit | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1488,9 +1488,13 @@ function readPeerAppendRequest(reader: Reader): PeerAppendRequest {
         reader.leave(outer)
         break
       }
-      case 40:
-        earlyCommit = reader.uint64()
+      case 42: {
+        const outer = reader.enter()
+        reader.once(permit)
+        permit = readPeerCommitPermit(reader)
+        reader.leave(outer)
         break
+      }
       default:
         reader.skip(tag)
     }
@@ -1500,12 +1504,16 @@ function readPeerAppendRequest(reader: Reader): PeerAppendRequest {
     previousTerm,
     commit,
     entries,
-    earlyCommit,
+    permit,
   }
 }
 
 function writePeerAppendRequest(message: PeerAppendRequest, writer: Writer): void {
-  if (message.earlyCommit !== undefined) writer.uint64(40, message.earlyCommit)
+  if (message.permit !== undefined) {
+    const mark = writer.mark()
+    writePeerCommitPermit(message.permit, writer)
+    writer.message(42, mark)
+  }
   for (let index = message.entries.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writePeerEntry(message.entries[index] as PeerEntry, writer)
@@ -1514,6 +1522,54 @@ function writePeerAppendRequest(message: PeerAppendRequest, writer: Writer): voi
   if (message.commit !== 0) writer.uint64(24, message.commit)
   if (message.previousTerm !== 0) writer.uint64(16, message.previousTerm)
   if (message.previousIndex !== 0) writer.uint64(8, message.previousIndex)
+}
+
+export interface PeerCommitPermit {
+  lastIndex: number
+  token: number
+}
+
+export const PeerCommitPermit: MessageCodec<PeerCommitPermit> = {
+  name: 'metastore.v1.PeerCommitPermit',
+  create: (init = {}) => ({
+    lastIndex: init.lastIndex ?? 0,
+    token: init.token ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerCommitPermit(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerCommitPermit(new Reader(bytes)),
+  read: readPeerCommitPermit,
+  write: writePeerCommitPermit,
+}
+
+function readPeerCommitPermit(reader: Reader): PeerCommitPermit {
+  let lastIndex = 0
+  let token = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        lastIndex = reader.uint64()
+        break
+      case 16:
+        token = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    lastIndex,
+    token,
+  }
+}
+
+function writePeerCommitPermit(message: PeerCommitPermit, writer: Writer): void {
+  if (message.token !== 0) writer.uint64(16, message.token)
+  if (message.lastIndex !== 0) writer.uint64(8, message.lastIndex)
 }
 
 export interface PeerEntry {
@@ -1639,6 +1695,7 @@ function writePeerAppendResponse(message: PeerAppendResponse, writer: Writer): v
 export interface PeerHeartbeatRequest {
   commit: number
   readRound: number
+  revokedToken: number | undefined
 }
 
 export const PeerHeartbeatRequest: MessageCodec<PeerHeartbeatRequest> = {
@@ -1646,6 +1703,7 @@ export const PeerHeartbeatRequest: MessageCodec<PeerHeartbeatRequest> = {
   create: (init = {}) => ({
     commit: init.commit ?? 0,
     readRound: init.readRound ?? 0,
+    revokedToken: init.revokedToken,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1660,6 +1718,7 @@ export const PeerHeartbeatRequest: MessageCodec<PeerHeartbeatRequest> = {
 function readPeerHeartbeatRequest(reader: Reader): PeerHeartbeatRequest {
   let commit = 0
   let readRound = 0
+  let revokedToken: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -1669,6 +1728,9 @@ function readPeerHeartbeatRequest(reader: Reader): PeerHeartbeatRequest {
       case 16:
         readRound = reader.uint64()
         break
+      case 24:
+        revokedToken = reader.uint64()
+        break
       default:
         reader.skip(tag)
     }
@@ -1676,24 +1738,26 @@ function readPeerHeartbeatRequest(reader: Reader): PeerHeartbeatRequest {
   return {
     commit,
     readRound,
+    revokedToken,
   }
 }
 
 function writePeerHeartbeatRequest(message: PeerHeartbeatRequest, writer: Writer): void {
+  if (message.revokedToken !== undefined) writer.uint64(24, message.revokedToken)
   if (message.readRound !== 0) writer.uint64(16, message.readRound)
   if (message.commit !== 0) writer.uint64(8, message.commit)
 }
 
 export interface PeerHeartbeatResponse {
   readRound: number
-  stable: number | undefined
+  report: PeerPermitReport | undefined
 }
 
 export const PeerHeartbeatResponse: MessageCodec<PeerHeartbeatResponse> = {
   name: 'metastore.v1.PeerHeartbeatResponse',
   create: (init = {}) => ({
     readRound: init.readRound ?? 0,
-    stable: init.stable,
+    report: init.report,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -1707,29 +1771,93 @@ export const PeerHeartbeatResponse: MessageCodec<PeerHeartbeatResponse> = {
 
 function readPeerHeartbeatResponse(reader: Reader): PeerHeartbeatResponse {
   let readRound = 0
-  let stable: number | undefined
+  let report: PeerPermitReport | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
       case 8:
         readRound = reader.uint64()
         break
-      case 16:
-        stable = reader.uint64()
+      case 18: {
+        const outer = reader.enter()
+        reader.once(report)
+        report = readPeerPermitReport(reader)
+        reader.leave(outer)
         break
+      }
       default:
         reader.skip(tag)
     }
   }
   return {
     readRound,
-    stable,
+    report,
   }
 }
 
 function writePeerHeartbeatResponse(message: PeerHeartbeatResponse, writer: Writer): void {
-  if (message.stable !== undefined) writer.uint64(16, message.stable)
+  if (message.report !== undefined) {
+    const mark = writer.mark()
+    writePeerPermitReport(message.report, writer)
+    writer.message(18, mark)
+  }
   if (message.readRound !== 0) writer.uint64(8, message.readRound)
+}
+
+export interface PeerPermitReport {
+  stable: number
+  token: number
+  revokedToken: number | undefined
+}
+
+export const PeerPermitReport: MessageCodec<PeerPermitReport> = {
+  name: 'metastore.v1.PeerPermitReport',
+  create: (init = {}) => ({
+    stable: init.stable ?? 0,
+    token: init.token ?? 0,
+    revokedToken: init.revokedToken,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePeerPermitReport(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPeerPermitReport(new Reader(bytes)),
+  read: readPeerPermitReport,
+  write: writePeerPermitReport,
+}
+
+function readPeerPermitReport(reader: Reader): PeerPermitReport {
+  let stable = 0
+  let token = 0
+  let revokedToken: number | undefined
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 8:
+        stable = reader.uint64()
+        break
+      case 16:
+        token = reader.uint64()
+        break
+      case 24:
+        revokedToken = reader.uint64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    stable,
+    token,
+    revokedToken,
+  }
+}
+
+function writePeerPermitReport(message: PeerPermitReport, writer: Writer): void {
+  if (message.revokedToken !== undefined) writer.uint64(24, message.revokedToken)
+  if (message.token !== 0) writer.uint64(16, message.token)
+  if (message.stable !== 0) writer.uint64(8, message.stable)
 }
 
 export interface PeerVoteRequest {

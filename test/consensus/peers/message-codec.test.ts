@@ -21,6 +21,7 @@ const samples: Record<Exclude<PeerMessage['type'], 'snapshot-request'>, PeerMess
       previousIndex: 7,
       previousTerm: 3,
       commit: 6,
+      permit: { lastIndex: 9, token: 2 ** 32 },
       entries: [
         { index: 8, term: 3, kind: 'normal', data: Buffer.from('one') },
         { index: 9, term: 5, kind: 'configuration', data: Buffer.from('two') },
@@ -41,8 +42,25 @@ const samples: Record<Exclude<PeerMessage['type'], 'snapshot-request'>, PeerMess
     { type: 'append-response', ...raft, index: far, reject: true, hintIndex: 9, hintTerm: 8 },
     { type: 'append-response', ...raft, index: 0, reject: false, hintIndex: 0, hintTerm: 0 },
   ],
-  'heartbeat-request': [{ type: 'heartbeat-request', ...raft, commit: 4, readRound: 5 }],
-  'heartbeat-response': [{ type: 'heartbeat-response', ...raft, readRound: 77 }],
+  'heartbeat-request': [
+    { type: 'heartbeat-request', ...raft, commit: 4, readRound: 5 },
+    { type: 'heartbeat-request', ...raft, commit: 4, readRound: 5, revokedToken: 0 },
+  ],
+  'heartbeat-response': [
+    { type: 'heartbeat-response', ...raft, readRound: 77 },
+    {
+      type: 'heartbeat-response',
+      ...raft,
+      readRound: 0,
+      report: { stable: 0, token: 0, revokedToken: undefined },
+    },
+    {
+      type: 'heartbeat-response',
+      ...raft,
+      readRound: 0,
+      report: { stable: far, token: 1, revokedToken: 0 },
+    },
+  ],
   'vote-request': [
     { type: 'vote-request', ...raft, lastIndex: 4, lastTerm: 3, transfer: true },
     { type: 'vote-request', ...raft, lastIndex: 0, lastTerm: 0, transfer: false },

@@ -155,11 +155,9 @@ describe('a follower commits before the leader', () => {
     const { raft } = start().members[1]
     const route = { type: 'append-request', from: 1n, to: 2n, term: 1 }
     const append = { ...route, previousIndex: 1, previousTerm: 1, entries: [], commit: 1 }
-    expect([1, 2, -1].map((earlyCommit) => raft.validate({ ...append, earlyCommit }))).toEqual([
-      undefined,
-      'early commit is beyond the append',
-      'field out of range',
-    ])
+    expect(
+      [1, 2, -1].map((lastIndex) => raft.validate({ ...append, permit: { lastIndex, token: 0 } })),
+    ).toEqual([undefined, 'the permit is beyond the append', 'field out of range'])
   })
 })
 
@@ -182,7 +180,7 @@ describe('a read sees what only one follower has committed', () => {
   test('through an older release, which gets only a committed index', () => {
     const { members, write, read, tick } = start({ older: [3n] })
     const index = write(only(2n))
-    const result = read(heartbeats, members[2])
+    const result = read(() => false, members[2])
     expect(result()).toBeUndefined()
     tick(1)
     expect(result()).toBe(index)
@@ -199,7 +197,7 @@ describe('a read sees what only one follower has committed', () => {
     cluster.restart(follower, 0)
     expect(committedOn(index)).toEqual([])
     const result = read(heartbeats)
-    expect(result()).toBeUndefined()
+    expect(result()).toBe(isOlder ? undefined : index)
     tick(1)
     expect(result()).toBe(index)
   })
@@ -209,10 +207,19 @@ describe('a read sees what only one follower has committed', () => {
     const sent = []
     read((message) => sent.push(message) > 0)
     write(only(2n))
-    const result = read(heartbeats)
+    const result = read((message) => heartbeats(message) && without(2n)(message))
     cluster.network.push(...sent.filter(({ type }) => type === 'heartbeat-response'))
     run(heartbeats)
     expect(result()).toBeUndefined()
+  })
+
+  test('on a leader that commits nothing more because it is being removed', () => {
+    const { leader, write, read, run, committedOn } = start()
+    const index = write()
+    leader.raft.proposeConfigurationChange(change('remove', 1n))
+    run(({ type }) => type !== 'timeout-now')
+    expect(committedOn(index)).toEqual([2n, 3n])
+    expect(read(heartbeats)()).toBeUndefined()
   })
 })
 
@@ -235,6 +242,22 @@ describe('a read does not wait for an entry that cannot be committed', () => {
     expect(group.read(without(2n))()).toBe(index - 1)
   })
 
+  test('if both disks have stalled and a follower then falls silent', () => {
+    const { members, stalled, write, read, tick } = start()
+    stalled.add(members[1]).add(members[2])
+    const index = write()
+    tick(4)
+    expect(read(without(2n))()).toBe(index - 1)
+  })
+
+  test('if the acknowledgement of the previous entry was lost', () => {
+    const { members, stalled, write, read } = start()
+    const index = write()
+    stalled.add(members[1]).add(members[2])
+    write()
+    expect(read()()).toBe(index)
+  })
+
   test('if one disk has stalled and the other follower then falls silent', () => {
     const { members, stalled, write, read, tick } = start()
     stalled.add(members[2])
@@ -243,6 +266,65 @@ describe('a read does not wait for an entry that cannot be committed', () => {
     const index = write(without(2n))
     expect(read(without(2n))()).toBe(index - 1)
   })
+})
+
+describe('a revoked permit commits nothing', () => {
+  test('when the stalled write completes', () => {
+    const { members, stalled, write, tick, run, committedOn } = start()
+    stalled.add(members[1]).add(members[2])
+    const index = write()
+    tick(4)
+    stalled.clear()
+    run(() => false)
+    expect(committedOn(index)).toEqual([])
+  })
+
+  test.each([false, true])('when it arrives late (after a restart: %s)', (restarts) => {
+    const { cluster, members, write, tick, run, committedOn } = start()
+    const delayed = []
+    const index = write((message) => void delayed.push(message))
+    tick(4, heartbeats)
+    if (restarts) cluster.restart(members[1], 0)
+    cluster.network.push(...delayed)
+    run(fromLeader)
+    expect(members[1].raft.logStatus.stable).toBe(index)
+    expect(committedOn(index)).toEqual([])
+  })
+})
+
+test('a late report of an old revocation does not cover newer permits', () => {
+  const { cluster, members, stalled, write, tick, run, read } = start()
+  const sent = []
+  const record = (message) => sent.push(message) > 0
+  stalled.add(members[1]).add(members[2])
+  write()
+  tick(4, record)
+  stalled.clear()
+  tick(2)
+  write(only(2n))
+  cluster.network.push(...sent.filter(({ type }) => type === 'heartbeat-response'))
+  run(heartbeats)
+  expect(read((message) => heartbeats(message) && without(2n)(message))()).toBeUndefined()
+})
+
+test("a report does not acknowledge an earlier leader's entries", () => {
+  const { cluster, members } = start()
+  cluster.deliver({ type: 'heartbeat-request', from: 3n, to: 2n, term: 2, commit: 0, readRound: 0 })
+  expect(members[1].raft.logStatus.stable).toBe(1)
+  expect(members[1].raft.ready().messages).toMatchObject([{ report: { stable: 0 } }])
+})
+
+test('early commit resumes after a follower restarts, and stops when it is downgraded', () => {
+  const older = []
+  const { cluster, members, write, tick, read, committedOn } = start({ older })
+  cluster.restart(members[1], 0)
+  tick(1)
+  expect(committedOn(write())).toEqual([2n, 3n])
+  older.push(2n)
+  cluster.restart(members[1], 0)
+  tick(1)
+  write()
+  expect(read(() => false, members[1])()).toBeUndefined()
 })
 
 test('early commit resumes after a stall, and while a follower stays down', () => {

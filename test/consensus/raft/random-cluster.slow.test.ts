@@ -17,7 +17,7 @@ import { cases } from '../../support/effort.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { Cluster, type TestMember } from './cluster.js'
 
-const event = fc.tuple(fc.nat(219), fc.nat(999), fc.nat(999))
+const event = fc.tuple(fc.nat(221), fc.nat(999), fc.nat(999))
 // Without `noBias` most runs would be too short for anything to happen.
 const run = fc.noBias(fc.array(event, { maxLength: 2_000, size: 'max' }))
 
@@ -157,6 +157,7 @@ class RandomCluster {
     else if (kind < 211) member.apply()
     else if (kind < 213) this.#exchangeHeartbeats()
     else if (kind < 219) this.#replicateTo(member)
+    else if (kind < 221) this.#stallDisks()
     else if (second % 2 === 0) member.raft.forgetLeader()
     else member.raft.reportDown(member.raft.status().leaderId)
   }
@@ -293,6 +294,21 @@ class RandomCluster {
     }
     this.#deliverAll(member.id)
     this.#work(member)
+  }
+
+  /** Only the leader stores a new entry, for long enough that it revokes its permits. */
+  #stallDisks(): void {
+    for (const leader of this.#leaders()) {
+      this.#propose(leader, 1)
+      for (let tick = 0; tick < 4; tick++) {
+        this.#work(leader)
+        leader.raft.tick()
+        this.#work(leader)
+        this.#deliverAll()
+        for (const member of this.#members) this.#take(member)
+        this.#deliverAll()
+      }
+    }
   }
 
   #pickMessage(number: number): Message | undefined {

@@ -9,6 +9,8 @@ import { configurationOf, peerUrlOf } from '../world/machine.js'
 import { reliableNetwork } from '../world/network.js'
 import { durationMs, expectEqualData, leaderFirst, put, read } from './requests.js'
 
+const blockedWarning =
+  'linearizable reads are waiting for a write that no reachable follower has stored'
 const roundTripMs = 40
 const segmentBytes = 64 * 1024
 
@@ -247,3 +249,35 @@ test('a read on a follower completes if a new leader discards the entries that i
   cluster.clock.schedule(roundTripMs * 1.5, () => cluster.kill(leader))
   expect(await read(cluster, follower, 'key')).toBe('old')
 })
+
+test('reads continue while one of two followers with full disks is stopped', async () => {
+  const { cluster, leader, follower, other, startPut } = await startDistant()
+  for (const name of [follower, other]) diskFaults.full(cluster.machine(name))
+  startPut('v'.repeat(4 * segmentBytes))
+  await cluster.advance(600)
+  cluster.kill(follower)
+  for (const name of [leader, other]) expect(await read(cluster, name, 'key')).toBe('old')
+  await cluster.advance(3000)
+  expect(cluster.logs(leader, blockedWarning)).toEqual([])
+})
+
+test.each(['member', 'disk'])(
+  'while a write is in doubt, the leader warns and keeps leases until the %s is back',
+  async (remedy) => {
+    const { cluster, leader, follower, other, startPut } = await startDistant()
+    const renew = () => cluster.complete(cluster.store(leader).leaseKeepAlive({ id: 7n }))
+    await cluster.complete(cluster.store(leader).leaseGrant({ id: 7n, ttl: 5 }))
+    await cluster.advance(200)
+    const repair = diskFaults.stalled(cluster.machine(other))
+    cluster.partition(follower)
+    startPut('new')
+    await cluster.advance(roundTripMs)
+    for (let attempt = 0; attempt < 3; attempt++) await expect(renew()).rejects.toThrow('timed out')
+    expect(cluster.logs(leader, blockedWarning)).toHaveLength(1)
+    if (remedy === 'disk') repair()
+    else cluster.heal()
+    await cluster.advance(500)
+    expect(await renew()).toMatchObject({ ttl: 5 })
+    expect(await read(cluster, leader, 'key')).toBe('new')
+  },
+)

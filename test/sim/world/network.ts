@@ -302,7 +302,8 @@ export class SimulatedNetwork {
 
   #asKnownTo(machine: string, message: PeerMessage): PeerMessage {
     if (!this.withoutEarlyCommit.has(machine)) return message
-    if (message.type === 'append-request') return { ...message, earlyCommit: undefined }
-    return message.type === 'heartbeat-response' ? { ...message, stable: undefined } : message
+    if (message.type === 'append-request') return { ...message, permit: undefined }
+    if (message.type === 'heartbeat-request') return { ...message, revokedToken: undefined }
+    return message.type === 'heartbeat-response' ? { ...message, report: undefined } : message
   }
 }

@@ -72,7 +72,8 @@ interface LeaderHealthOptions
 
 /**
  * Tracks whether this member, as the leader, can serve requests. That needs a running event loop, a
- * heartbeat response from a quorum, and a disk that keeps up. A long apply does not count as a stall.
+ * heartbeat response from a quorum, a disk that keeps up, and reads that complete.
+ * A long apply does not count as a stall.
  */
 export class LeaderHealth {
   /** On non-leaders, this clock stops only while the process is paused. */
@@ -86,6 +87,8 @@ export class LeaderHealth {
   #awaitedIndex = 0
   #stableIndex = 0
   #stalledTicks = 0
+  #blockedRound = 0
+  #blockedTicks = 0
 
   constructor(options: LeaderHealthOptions) {
     this.#options = options
@@ -100,7 +103,11 @@ export class LeaderHealth {
     const { role, commit } = this.#options.raft.status()
     const { stable } = this.#options.raft.logStatus
     const leads = role === 'leader'
-    if (!leads || (stable >= this.#awaitedIndex && this.#quorumResponded())) {
+    this.#checkReads()
+    if (
+      !leads ||
+      (stable >= this.#awaitedIndex && this.#blockedTicks === 0 && this.#quorumResponded())
+    ) {
       this.clock.served()
       this.#responded.clear()
       this.#awaitedIndex = commit
@@ -112,6 +119,20 @@ export class LeaderHealth {
     const { raft, memberId } = this.#options
     const responded = (id: MemberId) => Number(id === memberId || this.#responded.has(id))
     return reachedByQuorum(raft.configuration, responded) === 1
+  }
+
+  #checkReads(): void {
+    const { raft, electionTicks, logger } = this.#options
+    const round = raft.blockedReadRound
+    this.#blockedTicks = round > 0 && round === this.#blockedRound ? this.#blockedTicks + 1 : 0
+    this.#blockedRound = round
+    if (this.#blockedTicks !== electionTicks) return
+    logger.warn(
+      'linearizable reads are waiting for a write that no reachable follower has stored',
+      {
+        hint: "bring back the unreachable member, or repair the other follower's disk",
+      },
+    )
   }
 
   /**
