@@ -33,6 +33,8 @@ interface StartOptions {
   readonly flags?: readonly string[]
   /** If set, the server accepts only TLS. */
   readonly identity?: CertificateFiles
+  /** Starts the process with setsid, in a group that is killed when this process exits. */
+  readonly group?: boolean
 }
 
 /** A server configuration, shown as one column of the results. */

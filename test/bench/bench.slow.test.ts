@@ -427,8 +427,28 @@ describe('the benchmark', () => {
       })
       expect(failures).toEqual([])
       expect(markdown).toContain('update p50 before aging')
-      expect(markdown).toContain('update p50 beside 6 busy loops')
-      expect(figures(markdown)).toEqual(Array(3).fill(expect.stringMatching(/^[\d,.]+$/)))
+      expect(figures(markdown)).toEqual(Array(2).fill(expect.stringMatching(/^[\d,.]+$/)))
+    },
+    longTestMs,
+  )
+
+  test.each([
+    { section: 'quiet cluster', always: 7, optional: 10, lack: /: needs cc/ },
+    { section: 'busy machine', always: 3, optional: 6, lack: /: needs (kernel|taskset)/ },
+  ])(
+    'fills the rows of the $section, or says what the machine lacks',
+    async ({ section, always, optional, lack }) => {
+      const { markdown, failures } = await runBench({
+        ...smallOptions(section, 0),
+        subjects: [member('metastore', [])],
+        agingWrites: 10,
+      })
+      expect(failures).toEqual([])
+      const figure = expect.stringMatching(/^[\d,.]+$/)
+      expect(figures(markdown)).toEqual([
+        ...Array(always).fill(figure),
+        ...Array(optional).fill(lack.test(markdown) ? '-' : figure),
+      ])
     },
     longTestMs,
   )

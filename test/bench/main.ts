@@ -18,8 +18,8 @@ const usage = `Usage: npm run bench -- [options]
   --rounds N          number of rounds; medians are reported (default 3)
   --seconds N         measurement time per row and round (default 5)
   --everyday N        measurement time in seconds per everyday scenario and round (default 60)
-  --age N             writes that age the servers before the everyday load, and before the put, range
-                      and txn rates of "empty server" and "three members" (default 7500)
+  --age N             writes that age the servers before "everyday load", "busy machine", "quiet cluster",
+                      and the put, range and txn rates of "empty server" and "three members" (default 7500)
   --max-warm-up N     limit in seconds for warming up until a row's rate is steady, which takes
                       at least 6, and the warm-up of the everyday load; 0 skips it (default 20)
   --warm-up N         seconds of unmeasured load at the start of each measurement (default 0.5)
@@ -28,9 +28,10 @@ const usage = `Usage: npm run bench -- [options]
                       so do the stores of "encrypted backup" and "record backup"; 0 skips all five
                       (default 1000000)
   --rows TEXT         run only rows that contain TEXT (separate alternatives with |); "everyday load",
-                      "empty server", "TLS and users", "I/O threads", "noisy neighbour", "data set",
-                      "growing store", "CPU cost", "three members", "request cost", "Go clients",
-                      "topics", "continuous backup", "encrypted backup" and "record backup" select a section;
+                      "busy machine", "quiet cluster", "empty server", "TLS and users", "I/O threads",
+                      "noisy neighbour", "data set", "growing store", "CPU cost", "three members",
+                      "request cost", "Go clients", "topics", "continuous backup", "encrypted backup"
+                      and "record backup" select a section; the delays of "quiet cluster" need cc,
                       "Go clients" needs etcd's benchmark program on the PATH, and "request cost" needs perf
   --missed N          puts that a member misses in the catch-up benchmark (default 100000)
   --kills N           leader kills per round (default 3)

@@ -9,12 +9,13 @@ import { configGroup } from './rows/config-rows.js'
 import { cpuCostGroups } from './rows/cpu-cost-rows.js'
 import { dataGroups } from './rows/data-rows.js'
 import { encryptionGroup } from './rows/encryption-rows.js'
-import { type EverydaySizes, everydayGroups } from './rows/everyday-rows.js'
+import { busyMachineGroups, type EverydaySizes, everydayGroups } from './rows/everyday-rows.js'
 import { goClientGroups } from './rows/go-client-rows.js'
 import { growthGroup } from './rows/growth-rows.js'
 import { ioThreadGroup } from './rows/io-thread-rows.js'
 import { migrationGroup } from './rows/migration-rows.js'
 import { neighbourSteps } from './rows/neighbour-rows.js'
+import { quietGroups } from './rows/quiet-rows.js'
 import { recordBackupGroups } from './rows/record-backup-rows.js'
 import { requestCostGroup } from './rows/request-cost-rows.js'
 import { topicGroup } from './rows/topic-rows.js'
@@ -39,6 +40,8 @@ export function allSections(
   ]
   return [
     { name: 'everyday load', groups: everydayGroups(everyday) },
+    { name: 'busy machine', groups: busyMachineGroups(everyday) },
+    { name: 'quiet cluster', groups: quietGroups(agingWrites) },
     { name: 'empty server', groups: [...callGroups(agingWrites), clientGroup, configGroup] },
     { name: 'TLS and users', groups: accessGroups },
     { name: 'I/O threads', groups: [ioThreadGroup] },

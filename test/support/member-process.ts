@@ -40,6 +40,8 @@ export interface MemberOptions {
   /** The file descriptor limit of the process. Default: inherited. */
   readonly descriptorLimit?: number
   readonly environment?: Readonly<Record<string, string>>
+  /** Starts the process with setsid, in a group that is killed when this process exits. */
+  readonly group?: boolean
   /** Default: 30 s. */
   readonly readyTimeoutMs?: number
 }
@@ -72,6 +74,7 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
     ],
     // Otherwise, every Node process would load any extra CA certificates at startup.
     env: { NODE_EXTRA_CA_CERTS: '', ...options.environment },
+    group: options.group ?? false,
     readyText,
     ...readyTimeout(options),
   })
@@ -87,6 +90,8 @@ export async function startEtcd(options: {
   /** Enables client TLS. */
   readonly identity?: CertificateFiles
   readonly flags?: readonly string[]
+  /** Starts the process with setsid, in a group that is killed when this process exits. */
+  readonly group?: boolean
   /** Default: 30 s. */
   readonly readyTimeoutMs?: number
 }): Promise<ServerProcess> {
@@ -116,6 +121,7 @@ export async function startEtcd(options: {
       ...certificateFlags(options),
       ...(options.flags ?? []),
     ],
+    group: options.group ?? false,
     readyText,
     ...readyTimeout(options),
   })

@@ -5,7 +5,9 @@ import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { StartedProcess } from '../../support/started-process.js'
+import { waitFor } from '../../support/wait-for.js'
 
 const flushMicroseconds = 2000
 const oneWayMicroseconds = 500
@@ -20,6 +22,7 @@ const cleanUp = `
 export class Delays implements AsyncDisposable {
   readonly #folder = mkdtempSync(join(tmpdir(), 'metastore-delays-'))
   readonly #processes: StartedProcess[] = []
+  readonly #links: StartedProcess[] = []
   readonly #cleaner = spawn('sh', ['-c', cleanUp, this.#folder], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
@@ -42,8 +45,25 @@ export class Delays implements AsyncDisposable {
   }
 
   /** Forwards connections from `port` to `targetPort`, and adds 1 ms to each round trip. */
-  link(port: number, targetPort: number): Promise<void> {
-    return this.#start('slow-link', [port, targetPort, oneWayMicroseconds])
+  async link(port: number, targetPort: number): Promise<void> {
+    this.#links.push(await this.#start('slow-link', [port, targetPort, oneWayMicroseconds]))
+  }
+
+  /** Puts a link at a member's advertised URL. Returns the flag that makes it listen behind the link. */
+  async peerLink(peerUrl: string): Promise<string> {
+    const { protocol, port } = new URL(peerUrl)
+    const targetPort = await freePort()
+    await this.link(Number(port), targetPort)
+    return `--listen-peer-urls=${protocol}//127.0.0.1:${targetPort}`
+  }
+
+  /** Changes what the existing links add to each round trip. Their connections stay open. */
+  async setRoundTrip(ms: number): Promise<void> {
+    const line = `${Math.round((ms * 1000) / 2)}\n`
+    for (const link of this.#links) link.write(line)
+    await waitFor('all links have the new delay', () =>
+      this.#links.every(({ output }) => output.endsWith(`delay ${line}`)),
+    )
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -52,25 +72,42 @@ export class Delays implements AsyncDisposable {
     await Promise.all(this.#processes.map((each) => each.kill()))
   }
 
-  async #start(name: string, args: readonly (string | number)[]): Promise<void> {
+  async #start(name: string, args: readonly (string | number)[]): Promise<StartedProcess> {
     const command = join(this.#folder, name)
     const source = fileURLToPath(new URL(`./${name}.c`, import.meta.url))
     if (!existsSync(command)) run('cc', '-O1', '-pthread', '-o', command, source)
-    this.#processes.push(
-      await StartedProcess.start({ command, args: args.map(String), readyText: 'ready' }),
-    )
+    const started = await StartedProcess.start({
+      command,
+      args: args.map(String),
+      stdin: 'pipe',
+      readyText: 'ready',
+    })
+    this.#processes.push(started)
+    return started
   }
 }
 
 /** Tries to create a volume, and returns the reason if this machine cannot. */
-export async function delaysObstacle(): Promise<string | undefined> {
+export function delaysObstacle(): Promise<string | undefined> {
+  const needs = 'root, cc, mkfs.ext4, loop devices and FUSE passthrough (Linux 6.9)'
+  return obstacleTo((delays) => delays.volume('probe'), needs)
+}
+
+/** Like {@link delaysObstacle}, for links alone, which do not need root. */
+export function linksObstacle(): Promise<string | undefined> {
+  return obstacleTo(async (delays) => delays.link(await freePort(), await freePort()), 'cc')
+}
+
+async function obstacleTo(
+  probe: (delays: Delays) => Promise<unknown>,
+  needs: string,
+): Promise<string | undefined> {
   try {
     await using delays = new Delays()
-    await delays.volume('probe')
+    await probe(delays)
     return undefined
   } catch (error) {
-    const cause = String(error).trim().split('\n').at(-1)
-    return `needs root, cc, mkfs.ext4, loop devices and FUSE passthrough (Linux 6.9): ${cause}`
+    return `needs ${needs}: ${String(error).trim().split('\n').at(-1)}`
   }
 }
 

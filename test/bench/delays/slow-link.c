@@ -1,5 +1,6 @@
 // Usage: slow-link PORT TARGET_PORT MICROSECONDS
 // A loopback TCP proxy that delays each direction. Node's timers are too coarse for this.
+// Each line of input sets a new delay in microseconds, for open connections too.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <err.h>
@@ -17,7 +18,7 @@ enum { max_chunks = 64, second = 1000000000 };
 struct chunk { int64_t due; ssize_t length; char bytes[1 << 16]; };
 struct direction { int from, to; struct chunk queue[max_chunks]; };
 
-static int64_t delay;
+static _Atomic int64_t delay;
 
 static int64_t now(void) {
   struct timespec time;
@@ -60,6 +61,14 @@ static void start(int from, int to) {
   pthread_detach(thread);
 }
 
+static void *read_delays(void *unused) {
+  for (long microseconds; scanf("%ld", &microseconds) == 1; fflush(stdout)) {
+    delay = microseconds * 1000;
+    printf("delay %ld\n", microseconds);
+  }
+  return NULL;
+}
+
 static struct sockaddr_in loopback(const char *port) {
   return (struct sockaddr_in){AF_INET, htons(atoi(port)), {htonl(INADDR_LOOPBACK)}};
 }
@@ -73,6 +82,8 @@ int main(int count, char **arguments) {
   int listener = socket(AF_INET, SOCK_STREAM, 0);
   setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
   if (bind(listener, (void *)&own, sizeof own) < 0 || listen(listener, 64) < 0) err(1, "listen");
+  pthread_t reader;
+  if (pthread_create(&reader, NULL, read_delays, NULL) != 0) errx(1, "cannot start a thread");
   puts("ready");
   fflush(stdout);
   for (int client; (client = accept(listener, NULL, NULL)) >= 0; close(client)) {

@@ -14,6 +14,8 @@ const largeWindowBytes = 0x7fff_0000
 const windowStepBytes = 2 ** 28
 
 export interface FrameListener {
+  /** Called if the server closes the connection. */
+  lost?(error: Error): void
   /**
    * Called when a stream closes. `answered` is true if a message preceded the trailers, which means
    * success.
@@ -36,7 +38,8 @@ export interface CallAccess {
 /**
  * A minimal HTTP/2 client for load generation, which sends precomputed headers and counts incoming
  * frames. It respects the server's connection window and keeps its own receive window open. If the
- * server closes the connection, an uncaught exception terminates the worker process.
+ * server closes the connection, an uncaught exception terminates the worker process, unless the
+ * listener has `lost`.
  */
 export class FrameConnection {
   readonly #socket: Socket
@@ -66,7 +69,10 @@ export class FrameConnection {
     this.#listener = listener
     socket.on('data', (bytes: Buffer) => this.#receive(bytes))
     socket.on('close', () => {
-      if (!this.#closed) throw new Error('the server closed a connection')
+      if (this.#closed) return
+      const error = new Error('the server closed a connection')
+      if (listener.lost === undefined) throw error
+      listener.lost(error)
     })
   }
 

@@ -7,7 +7,7 @@ import type { EverydayJob } from '../load/job.js'
 import { fillOf } from '../load/jobs.js'
 import type { BenchRow, Outcome, RunTime, Step } from '../measurement.js'
 import { socketEcho, syncedWrite } from './bare-limit-rows.js'
-import { besideBusyLoops } from './busy-loops.js'
+import { besideBusyLoops, type LoopGroups, schedulingGroupsObstacle } from './busy-loops.js'
 import { deviceWritesKib } from './device-writes.js'
 import { residentMemory } from './process-usage.js'
 import { startTlsCluster, type TlsCluster } from './tls-cluster.js'
@@ -26,8 +26,6 @@ interface Scenario extends EverydaySizes {
   readonly updatesPerSecond: number
   /** Adds a row that is measured before the cluster ages. */
   readonly measuresYoung?: boolean
-  /** Adds rows that are measured last, beside this many processes that never sleep. */
-  readonly busyLoops?: number
   readonly delayed?: boolean
   readonly sharedFlags?: readonly string[]
 }
@@ -50,13 +48,20 @@ const latencyRows = [
   { name: 'watch delay p99', series: 'watch', quantile: 'p99Ms' },
   { name: 'send delay p50', series: 'send', quantile: 'p50Ms' },
 ] as const
-const busyRows = latencyRows.filter(({ series }) => series === 'update')
+const busyLoops = 6
+/** The send delay shows how much of the latency is the load generator's own wait for a CPU. */
+const busyRows = latencyRows.filter(({ series }) => series === 'update' || series === 'send')
+const groupingNames: Readonly<Record<LoopGroups, string>> = {
+  inherited: 'one group for everything',
+  shared: 'a group per member and one for the loops',
+  separate: 'a group per member and per loop',
+}
 
 /** Three members with mutual TLS, at fixed request rates. */
 export function everydayGroups(sizes: EverydaySizes): readonly Group[] {
   const { seconds, objects } = sizes
   const light = { ...sizes, name: 'light', objects: objects / 10, updatesPerSecond: 20 }
-  const moderate = { ...sizes, name: 'moderate', objects: objects / 4, updatesPerSecond: 60 }
+  const moderate = moderateLoad(sizes)
   const busy = { ...sizes, name: 'busy', updatesPerSecond: 200 }
   const delayed = [
     { ...moderate, name: 'moderate with slow I/O', delayed: true },
@@ -66,11 +71,57 @@ export function everydayGroups(sizes: EverydaySizes): readonly Group[] {
     standalone([
       idleStep(seconds / 4),
       loadStep(light),
-      loadStep({ ...moderate, measuresYoung: true, busyLoops: 6 }),
+      loadStep({ ...moderate, measuresYoung: true }),
       loadStep(busy),
     ]),
     { ...standalone([...delayed.map(loadStep), delayCheckStep]), obstacle: delaysObstacle },
   ]
+}
+
+/** The moderate load beside busy loops. The load generator stays in the benchmark's scheduling group. */
+export function busyMachineGroups(sizes: EverydaySizes): readonly Group[] {
+  const moderate = moderateLoad(sizes)
+  return [
+    standalone([busyStep(moderate, ['inherited'])]),
+    {
+      ...standalone([busyStep(moderate, ['shared', 'separate'])]),
+      obstacle: schedulingGroupsObstacle,
+    },
+  ]
+}
+
+function moderateLoad(sizes: EverydaySizes): Scenario {
+  return { ...sizes, name: 'moderate', objects: sizes.objects / 4, updatesPerSecond: 60 }
+}
+
+function busyStep(scenario: Scenario, groupings: readonly LoopGroups[]): Step<Setup> {
+  const { seconds, objects, updatesPerSecond, agingWrites } = scenario
+  const rows = busyRows.map(({ name }) => ({
+    name: `${name} beside ${busyLoops} busy loops`,
+    unit: 'ms',
+  }))
+  const group = !groupings.includes('inherited')
+  return {
+    rows: groupings.flatMap((groups) => rowsOf(groupingNames[groups], rows)),
+    async measure(setup, time) {
+      await using cluster = await startTlsCluster(setup, { mutual: true, group })
+      const send = await prepareTraffic(setup, cluster, objects)
+      await age(cluster, send, agingWrites)
+      const pace = {
+        updatesPerSecond,
+        warmUpMs: warmUpMs(time) / 4,
+        measureMs: (seconds * 1000) / 2,
+      }
+      const outcomes: Outcome[] = []
+      for (const groups of groupings) {
+        const { series } = await besideBusyLoops({ count: busyLoops, groups }, () => send(pace))
+        for (const row of busyRows)
+          outcomes.push({ figure: series[row.series]?.[row.quantile] ?? Number.NaN })
+        await untilIdle(cluster.pids)
+      }
+      return outcomes
+    },
+  }
 }
 
 function idleStep(seconds: number): Step<Setup> {
@@ -87,7 +138,7 @@ function idleStep(seconds: number): Step<Setup> {
 
 export function loadStep(scenario: Scenario): Step<Setup> {
   const { name, seconds, objects, updatesPerSecond, delayed, sharedFlags = [] } = scenario
-  const { agingWrites, measuresYoung, busyLoops } = scenario
+  const { agingWrites, measuresYoung } = scenario
   return {
     rows: rowsOf(name, [
       ...(measuresYoung ? [{ name: 'update p50 before aging', unit: 'ms' }] : []),
@@ -97,10 +148,6 @@ export function loadStep(scenario: Scenario): Step<Setup> {
       ...usageRows,
       { name: 'data directory', unit: 'MiB' },
       { name: 'disk writes per update', unit: 'KiB' },
-      ...(busyLoops ? busyRows : []).map((row) => ({
-        name: `${row.name} beside ${busyLoops} busy loops`,
-        unit: 'ms',
-      })),
     ]),
     async measure(setup, time) {
       await using delays = delayed ? new Delays() : undefined
@@ -108,15 +155,11 @@ export function loadStep(scenario: Scenario): Step<Setup> {
       const send = await prepareTraffic(setup, cluster, objects)
       const pace = { updatesPerSecond, warmUpMs: warmUpMs(time), measureMs: seconds * 1000 }
       const young = measuresYoung && (await send({ ...pace, measureMs: pace.measureMs / 4 }))
-      if (agingWrites > 0) {
-        const agingMs = (1000 * agingWrites) / agingUpdatesPerSecond
-        await send({ updatesPerSecond: agingUpdatesPerSecond, warmUpMs: agingMs, measureMs: 0 })
-        await untilIdle(cluster.pids)
-      }
+      await age(cluster, send, agingWrites)
       // A sync would disturb the load, so writes are counted from before the warm-up.
       const writes = countWrites(cluster)
       const { result, load, series, worstMs } = await send(pace, () => usage(cluster, seconds))
-      const outcomes = [
+      return [
         ...(young ? [{ figure: young.series.update?.p50Ms ?? Number.NaN }] : []),
         ...latencyRows.map((row) => ({ figure: series[row.series]?.[row.quantile] ?? Number.NaN })),
         { figure: Math.max(...worstMs), perSecond: worstMs },
@@ -125,19 +168,22 @@ export function loadStep(scenario: Scenario): Step<Setup> {
         directorySize(cluster),
         writes(load.operations ?? 0),
       ]
-      if (!busyLoops) return outcomes
-      const busy = await besideBusyLoops(busyLoops, () =>
-        send({ ...pace, warmUpMs: pace.warmUpMs / 4, measureMs: pace.measureMs / 2 }),
-      )
-      return [
-        ...outcomes,
-        ...busyRows.map((row) => ({ figure: busy.series.update?.[row.quantile] ?? Number.NaN })),
-      ]
     },
   }
 }
 
 type Pace = Pick<EverydayJob, 'updatesPerSecond' | 'warmUpMs' | 'measureMs'>
+
+async function age(
+  { pids }: TlsCluster,
+  send: (pace: Pace) => Promise<unknown>,
+  writes: number,
+): Promise<void> {
+  if (writes === 0) return
+  const agingMs = (1000 * writes) / agingUpdatesPerSecond
+  await send({ updatesPerSecond: agingUpdatesPerSecond, warmUpMs: agingMs, measureMs: 0 })
+  await untilIdle(pids)
+}
 
 /** Creates the objects, and returns a function that sends one phase of everyday traffic. */
 async function prepareTraffic({ generator }: Setup, cluster: TlsCluster, objects: number) {

@@ -10,6 +10,7 @@ import type { ServerProcess } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'
 import { waitFor } from '../../support/wait-for.js'
 import type { BenchSubject } from '../bench-subjects.js'
+import type { Delays } from '../delays/delays.js'
 import type { Servers, Setup } from '../group.js'
 import type { LoadGenerator } from '../load/generator.js'
 import { distinctKey, putMessage } from '../load/messages.js'
@@ -27,6 +28,7 @@ export class ThreeMembers implements Servers {
   readonly #subject: BenchSubject
   readonly #specs: readonly MemberSpec[]
   readonly #running = new Map<MemberSpec, Member>()
+  readonly #flags = new Map<MemberSpec, readonly string[]>()
   #startedMs = 0
 
   private constructor(
@@ -41,11 +43,17 @@ export class ThreeMembers implements Servers {
 
   /**
    * Starts all members concurrently. Resolves once each has served a linearizable range and there
-   * is a leader.
+   * is a leader. With `delays`, peers connect through its links.
    */
-  static async start({ subject, folder, generator }: Setup): Promise<ThreeMembers> {
+  static async start(
+    { subject, folder, generator }: Setup,
+    delays?: Delays,
+  ): Promise<ThreeMembers> {
     const specs = await allocateMemberSpecs(folder)
     const members = new ThreeMembers(subject, specs, generator)
+    if (delays !== undefined) {
+      for (const spec of specs) members.#flags.set(spec, [await delays.peerLink(spec.peerUrl)])
+    }
     try {
       await members.#startAll()
       if (!(await members.put(await members.leader()))) throw new Error('the first put failed')
@@ -111,7 +119,9 @@ export class ThreeMembers implements Servers {
 
   /** Starts a stopped member and waits until it is ready. */
   async start(spec: MemberSpec): Promise<void> {
-    const server = await this.#subject.startOneOf(this.#specs, spec)
+    const server = await this.#subject.startOneOf(this.#specs, spec, {
+      flags: this.#flags.get(spec) ?? [],
+    })
     this.#running.set(spec, { server, client: new RawClient(spec.endpoint) })
   }
 

@@ -1,4 +1,3 @@
-import { freePort } from '../../../src/embed/testing/free-ports.js'
 import { Authority, writeIdentity } from '../../support/certificates.js'
 import { allocateMemberSpecs, type MemberSpec } from '../../support/cluster-processes.js'
 import type { CertificateFiles } from '../../support/member-process.js'
@@ -22,12 +21,14 @@ interface TlsClusterOptions {
   readonly sharedFlags?: readonly string[]
   /** Gives each member a slow volume, and a slow link from its peers. */
   readonly delays?: Delays | undefined
+  /** Gives each member its own scheduling group, if the kernel uses autogroups. */
+  readonly group?: boolean
 }
 
 /** Starts three members whose clients and peers use TLS. */
 export async function startTlsCluster(
   { subject, folder }: Setup,
-  { mutual = false, delays, sharedFlags = [] }: TlsClusterOptions = {},
+  { mutual = false, group = false, delays, sharedFlags = [] }: TlsClusterOptions = {},
 ): Promise<TlsCluster> {
   const authority = await Authority.create()
   const ca = writeIdentity(folder, 'ca', authority.identity).cert
@@ -46,7 +47,11 @@ export async function startTlsCluster(
   const specs = members.map(({ spec }) => spec)
   const starts = await Promise.allSettled(
     members.map(({ spec, flags }) =>
-      subject.startOneOf(specs, spec, { identity, flags: [...tlsFlags, ...sharedFlags, ...flags] }),
+      subject.startOneOf(specs, spec, {
+        identity,
+        group,
+        flags: [...tlsFlags, ...sharedFlags, ...flags],
+      }),
     ),
   )
   const started = starts.flatMap((start) =>
@@ -75,12 +80,9 @@ interface Placement {
   readonly flags: readonly string[]
 }
 
-/** The member advertises the link's port, and listens on another. */
 async function delayed(spec: MemberSpec, delays: Delays): Promise<Placement> {
-  const port = await freePort()
-  await delays.link(Number(new URL(spec.peerUrl).port), port)
   return {
     spec: { ...spec, dataDirectory: `${await delays.volume(spec.name)}/data` },
-    flags: [`--listen-peer-urls=https://127.0.0.1:${port}`],
+    flags: [await delays.peerLink(spec.peerUrl)],
   }
 }
