@@ -111,8 +111,8 @@ export class PermitIssuer {
   }
 
   /**
-   * Chooses the followers that get permits. `isSettled` is whether the leader has committed an
-   * entry of its term, and no membership change is in progress.
+   * Chooses the followers that get permits. `isSettled` is whether the leader has applied all
+   * entries of earlier terms, and no membership change is in progress.
    */
   tick(configuration: Configuration, isSettled: boolean): void {
     let hasStalledVoter = false
@@ -169,13 +169,13 @@ export class PermitIssuer {
     return bound
   }
 
-  /** Whether a follower can have passed the leader's commit index before a ReadIndex round began. */
+  /**
+   * Whether a follower can have passed the leader's commit index before a ReadIndex round began. One
+   * that has reported since cannot, because the leader commits what a report acknowledges.
+   */
   mayBeAhead(readRound: number): boolean {
-    const { commit } = this.#log
-    for (const [id, { permitted, reportedRound }] of this.#followers) {
-      if (permitted <= commit) continue
-      // A leader that is being removed can leave acknowledged entries uncommitted.
-      if (reportedRound < readRound || (this.#tracker.get(id)?.match ?? 0) > commit) return true
+    for (const { permitted, reportedRound } of this.#followers.values()) {
+      if (permitted > this.#log.commit && reportedRound < readRound) return true
     }
     return false
   }

@@ -393,9 +393,9 @@ export class Raft {
 }
 
 function tickPermits({ configuration, log }: RaftState, leaderState: LeaderState): void {
-  const { permits, termStartIndex, pendingChangeIndex } = leaderState
-  const isChanging = log.applied < pendingChangeIndex || configuration.votersOutgoing.length > 0
-  const isSettled = log.commit >= termStartIndex && !isChanging
+  const { permits, pendingChangeIndex } = leaderState
+  // `pendingChangeIndex` also covers the entries of earlier terms, which two copies do not commit.
+  const isSettled = log.applied >= pendingChangeIndex && configuration.votersOutgoing.length === 0
   permits.tick(configuration, isSettled)
 }
 

@@ -240,10 +240,11 @@ function probeTermStart(
  * replicas: an older entry on a quorum can still be replaced (Raft paper, figure 8).
  */
 export function advanceCommit(member: RaftState, leaderState: LeaderState): void {
-  const index = leaderState.tracker.quorumMatchIndex()
-  invariant(index <= member.log.lastIndex, "the quorum match index is within the leader's log")
+  const { tracker, ownRemovalIndex } = leaderState
+  const match = tracker.quorumMatchIndex()
+  invariant(match <= member.log.lastIndex, "the quorum match index is within the leader's log")
   // The next leader commits the removal of this one: see `handOverIfRemoved`.
-  if (leaderState.ownRemovalIndex > 0 && index >= leaderState.ownRemovalIndex) return
+  const index = ownRemovalIndex > 0 ? Math.min(match, ownRemovalIndex - 1) : match
   if (index > member.log.commit && index >= leaderState.termStartIndex) member.log.commitTo(index)
 }
 

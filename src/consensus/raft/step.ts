@@ -53,12 +53,13 @@ function handleFollowerResponse(
   const progress = leaderState.tracker.get(message.from)
   if (progress === undefined) return
   progress.recentActive = true
-  if (message.type === 'append-response') {
+  const { match } = progress
+  if (message.type === 'append-response')
     handleAppendResponse(member, leaderState, message, progress)
-    if (leaderState.transfer?.to === message.from) continueTransfer(member, leaderState)
-  } else {
-    handleHeartbeatResponse(member, leaderState, message, progress)
-  }
+  else handleHeartbeatResponse(member, leaderState, message, progress)
+  const acknowledges = message.type === 'append-response' || progress.match > match
+  if (acknowledges && leaderState.transfer?.to === message.from)
+    continueTransfer(member, leaderState)
   completeReads(member, leaderState)
   handOverIfRemoved(member, leaderState, message.from)
 }

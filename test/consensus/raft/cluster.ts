@@ -401,7 +401,10 @@ export class SafetyChecks {
       demand(same(known.entry, entry), `all commit the same at ${entry.index}`)
       return
     }
-    const durable = recentConfigurations.some((each) => this.#isOnQuorum(each, entry))
+    // A follower that commits early may not have applied the last change before the entry.
+    const changedAt = Math.max(...[...this.#configurations.keys()].filter((at) => at < entry.index))
+    const configurations = recentConfigurations.concat(this.#configurations.get(changedAt) ?? [])
+    const durable = configurations.some((each) => this.#isOnQuorum(each, entry))
     demand(durable, `${entry.index} is durable on a quorum`)
     this.#committed.set(entry.index, { entry, inTerm: raft.status().term })
   }

@@ -9,7 +9,15 @@ function start({ voters = [1n, 2n, 3n], learners = [], older = [], checkQuorum =
   const configuration = { ...configurationOf(voters), learners }
   const members = [...voters, ...learners].map((id) => {
     const earlyCommit = () => !older.includes(id)
-    return cluster.add({ id, configuration, random: seededRandom(1), checkQuorum, earlyCommit })
+    return cluster.add({
+      id,
+      configuration,
+      random: seededRandom(1),
+      checkQuorum,
+      earlyCommit,
+      deferCommitUpdates: true,
+      limits: { maxAppendBytes: 1 },
+    })
   })
   const [leader] = members
   /** The members whose disks complete no write. */
@@ -19,6 +27,7 @@ function start({ voters = [1n, 2n, 3n], learners = [], older = [], checkQuorum =
   function work(member) {
     do {
       while (!stalled.has(member) && member.writes.length > 0) cluster.persist(member)
+      member.raft.sendCommitUpdate()
       for (const { requestId, index } of cluster.takeReady(member).readStates)
         reads.set(requestId, index)
     } while (member.raft.hasReady() || (!stalled.has(member) && member.writes.length > 0))
@@ -119,7 +128,23 @@ describe('a follower commits before the leader', () => {
     expect(committedOn(write())).toEqual([])
   })
 
-  test('only once the leader has committed an entry of its term', () => {
+  test('but not an entry of an earlier term', () => {
+    const { members, leader, stalled, write, run, committedOn } = start()
+    stalled.add(leader)
+    const [first, second] = [write(only(2n)), write(only(2n)), write(only(2n))]
+    const { raft } = members[1]
+    raft.campaign()
+    const isLost = ({ type, reject, index }) =>
+      type === 'append-response' && !reject && index > second
+    for (let tick = 0; tick < 3; tick++) {
+      run((message) => without(1n)(message) && !isLost(message))
+      raft.tick()
+    }
+    expect(raft.progress()).toContainEqual(expect.objectContaining({ id: 3n, match: second }))
+    expect(committedOn(first)).toEqual([])
+  })
+
+  test('only once the leader has compared their logs', () => {
     const { members, run, committedOn } = start()
     const { raft } = members[1]
     raft.campaign()
@@ -129,6 +154,15 @@ describe('a follower commits before the leader', () => {
     }
     expect(raft.status().role).toBe('leader')
     expect(committedOn(raft.logStatus.lastIndex)).toEqual([])
+  })
+
+  test('only as far as each append reaches', () => {
+    const { leader, run, committedOn } = start()
+    const { firstIndex } = leader.raft.propose(
+      [...'abc'].map((text) => ({ data: Buffer.from(text) })),
+    )
+    run(({ to, previousIndex }) => to === 2n && previousIndex <= firstIndex)
+    expect([committedOn(firstIndex + 1), committedOn(firstIndex + 2)]).toEqual([[2n], []])
   })
 
   test("but never another leader's entry at the same index", () => {
@@ -213,13 +247,12 @@ describe('a read sees what only one follower has committed', () => {
     expect(result()).toBeUndefined()
   })
 
-  test('on a leader that commits nothing more because it is being removed', () => {
-    const { leader, write, read, run, committedOn } = start()
+  test('on a leader that is being removed', () => {
+    const { leader, write, read, run } = start()
     const index = write()
     leader.raft.proposeConfigurationChange(change('remove', 1n))
     run(({ type }) => type !== 'timeout-now')
-    expect(committedOn(index)).toEqual([2n, 3n])
-    expect(read(heartbeats)()).toBeUndefined()
+    expect(read(heartbeats)()).toBe(index)
   })
 })
 
@@ -338,4 +371,12 @@ test('early commit resumes after a stall, and while a follower stays down', () =
   expect(committedOn(write())).toEqual([2n, 3n])
   tick(25, without(3n))
   expect(committedOn(write(only(2n)))).toEqual([2n])
+})
+
+test('a leadership transfer continues if only a report acknowledges the last entry', () => {
+  const { members, leader, write, tick } = start()
+  write()
+  leader.raft.transferLeadership(2n)
+  tick(1, ({ type }) => type !== 'append-response')
+  expect(members[1].raft.status().role).toBe('leader')
 })

@@ -130,7 +130,7 @@ export class LeaderHealth {
     logger.warn(
       'linearizable reads are waiting for a write that no reachable follower has stored',
       {
-        hint: "bring back the unreachable member, or repair the other follower's disk",
+        hint: 'repair the full or stalled disk, or bring back any member that is unreachable',
       },
     )
   }
