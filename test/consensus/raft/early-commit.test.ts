@@ -326,7 +326,7 @@ describe('a revoked permit commits nothing', () => {
 })
 
 test('a late report of an old revocation does not cover newer permits', () => {
-  const { cluster, members, stalled, write, tick, run, read } = start()
+  const { cluster, members, leader, stalled, write, tick, read } = start()
   const sent = []
   const record = (message) => sent.push(message) > 0
   stalled.add(members[1]).add(members[2])
@@ -335,8 +335,8 @@ test('a late report of an old revocation does not cover newer permits', () => {
   stalled.clear()
   tick(2)
   write(only(2n))
-  cluster.network.push(...sent.filter(({ type }) => type === 'heartbeat-response'))
-  run(heartbeats)
+  for (const message of sent) if (message.type === 'heartbeat-response') cluster.deliver(message)
+  leader.raft.reportDown(2n)
   expect(read((message) => heartbeats(message) && without(2n)(message))()).toBeUndefined()
 })
 
