@@ -237,8 +237,12 @@ export class ReadyLoop {
       if (message.to === this.#memberId) this.#raft.step(message)
       else others.push(message)
     }
-    if (others.length > 0) this.#transport?.send(others)
-    this.run()
+    if (others.length === 0) this.run()
+    else {
+      this.#transport?.send(others)
+      // The transport writes after this callback, so applying an early commit now would delay the leader.
+      this.schedule()
+    }
   }
 }
 
