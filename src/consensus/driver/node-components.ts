@@ -179,7 +179,7 @@ export class NodeComponents implements ReadyHost {
   }
 
   entriesPersisted(): void {
-    this.commitUpdates.logChanged(false)
+    this.commitUpdates.logChanged(0)
   }
 
   logReplaced(): void {
@@ -206,7 +206,7 @@ export class NodeComponents implements ReadyHost {
   readyProcessed({ entries }: Ready): void {
     this.commitReads.appliedTo(this.#context.raft.logStatus.commit)
     this.snapshotReceiver.readyProcessed()
-    this.commitUpdates.logChanged(entries.length > 0)
+    this.commitUpdates.logChanged(entries.length)
   }
 
   dropped(message: PeerMessage, problem: string): void {

@@ -5,6 +5,8 @@ import type { Raft } from '../../raft/index.js'
 const maxDelayMs = 3
 /** More entries are expected if the last ones came this soon after an append or a commit. */
 const burstGapMs = 2
+/** Or if this many came at once: a saturated leader takes longer than that for each batch. */
+const burstEntries = 8
 
 type CommitSource = Pick<Raft, 'commitUpdateDeferred' | 'sendCommitUpdate' | 'logStatus'>
 
@@ -32,12 +34,14 @@ export class CommitUpdateTimer {
   }
 
   /** Called after every Ready, and after every sync, which can allow an early commit. */
-  logChanged(hadEntries: boolean): void {
+  logChanged(newEntries: number): void {
     if (this.#stopped) return
     const { commit } = this.#raft.logStatus
-    if (hadEntries || commit > this.#commit) {
+    if (newEntries > 0 || commit > this.#commit) {
       const nowMs = this.#clock.nowMs()
-      if (hadEntries) this.#expectsEntries = nowMs - this.#lastProgressMs < burstGapMs
+      if (newEntries > 0)
+        this.#expectsEntries =
+          newEntries >= burstEntries || nowMs - this.#lastProgressMs < burstGapMs
       this.#lastProgressMs = nowMs
       this.#commit = commit
     }

@@ -103,10 +103,24 @@ test('a stopped timer schedules nothing', () => {
   const clock = new FakeClock()
   const raft = { commitUpdateDeferred: true, sendCommitUpdate: () => {}, logStatus: { commit: 0 } }
   const announcer = new CommitUpdateTimer(raft, clock, () => {})
-  announcer.logChanged(true)
-  announcer.logChanged(true)
+  announcer.logChanged(1)
+  announcer.logChanged(1)
   expect(clock.timerCount).toBe(1)
   announcer.stop()
-  announcer.logChanged(true)
+  announcer.logChanged(1)
   expect(clock.timerCount).toBe(0)
+})
+
+test.each([
+  [2, 0],
+  [50, 3],
+])('after a pause, the update for %i entries waits %i ms for more', async (count, waitMs) => {
+  const clock = new FakeClock()
+  const startMs = clock.nowMs()
+  const waits = []
+  const sendCommitUpdate = () => waits.push(clock.nowMs() - startMs)
+  const raft = { commitUpdateDeferred: true, sendCommitUpdate, logStatus: { commit: 0 } }
+  new CommitUpdateTimer(raft, clock, () => {}).logChanged(count)
+  await clock.advance(10)
+  expect(waits).toEqual([waitMs])
 })
