@@ -56,6 +56,7 @@ const addedFields: Record<string, readonly string[]> = {
   ],
   Partition: ['impaired', 'isOffline', 'isUnderReplicated'],
   PeerAcknowledgement: ['protocolVersion'],
+  PeerAppendRequest: ['permit'],
   PeerCluster: [
     'appliedIndex',
     'history',
@@ -76,6 +77,8 @@ const addedFields: Record<string, readonly string[]> = {
     'wantsRecoveryOffer',
     'wantsSeedOffer',
   ],
+  PeerHeartbeatRequest: ['revokedToken'],
+  PeerHeartbeatResponse: ['report'],
   PeerHistory: ['ancestry'],
   PeerMessage: ['processHeartbeat'],
   ProcessRequest: ['clientActivity', 'wallClock'],

@@ -1442,7 +1442,7 @@ export interface PeerAppendRequest {
   previousTerm: number
   commit: number
   entries: readonly PeerEntry[]
-  permit: PeerCommitPermit | undefined
+  permit?: PeerCommitPermit | undefined
 }
 
 export const PeerAppendRequest: MessageCodec<PeerAppendRequest> = {
@@ -1695,7 +1695,7 @@ function writePeerAppendResponse(message: PeerAppendResponse, writer: Writer): v
 export interface PeerHeartbeatRequest {
   commit: number
   readRound: number
-  revokedToken: number | undefined
+  revokedToken?: number | undefined
 }
 
 export const PeerHeartbeatRequest: MessageCodec<PeerHeartbeatRequest> = {
@@ -1750,7 +1750,7 @@ function writePeerHeartbeatRequest(message: PeerHeartbeatRequest, writer: Writer
 
 export interface PeerHeartbeatResponse {
   readRound: number
-  report: PeerPermitReport | undefined
+  report?: PeerPermitReport | undefined
 }
 
 export const PeerHeartbeatResponse: MessageCodec<PeerHeartbeatResponse> = {
