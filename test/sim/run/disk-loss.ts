@@ -18,6 +18,8 @@ export class DiskLoss {
     const hasJoined = ({ id }: { id: bigint }) =>
       world.members.some(({ serving }) => serving?.store.hasParticipated(id))
     while (!world.members.every(hasJoined)) await world.wait(lookIntervalMs)
+    // The liveness check has begun, and its request to a killed process would never settle.
+    if (world.over) return
     const lost = world.anyMember()
     const lostId = lost.id
     lost.loseDisk()
