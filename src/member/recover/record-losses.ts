@@ -11,7 +11,7 @@ import {
 } from '../../topics/controller/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
 import { copiesOf } from './copies.js'
-import type { LocalReplica, NamedSource, RecoveryFacts, RunningPeer } from './facts.js'
+import type { BackupFacts, LocalReplica, NamedSource, RecoveryFacts, RunningPeer } from './facts.js'
 import { describeEnd } from './plan.js'
 
 /** What the local replicas have that a running cluster will not take from them. */
@@ -107,7 +107,7 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   const losses =
     newer.length > 0 ? [`the records in ${naming(newer)} that are newer than the source`] : []
   // Nothing returns from a history that is given up, even what it had copied from an earlier one.
-  const forkId = backup?.kind === 'data' && backup.hasRecords ? backup.history.forkId : undefined
+  const forkId = backup?.hasRecords ? lastForkId(backup) : undefined
   if (forkId && source && !source.ancestry?.some(({ id }) => id === forkId) && standings.length > 0)
     losses.push(
       `any records in ${naming(standings)} that reached the backup only after its last recovery`,
@@ -124,6 +124,11 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
     ...losses,
     `any records in ${naming(elsewhere)} that are only on ${machines}${saved}, unless you recover those machines too. The partitions wait for them`,
   ]
+}
+
+/** A backup without one usable history still records its recoveries. */
+function lastForkId(backup: BackupFacts): string | undefined {
+  return backup.kind === 'data' ? backup.history.forkId : backup.recovered?.at(-1)?.id
 }
 
 function nameLocal(
