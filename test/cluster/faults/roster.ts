@@ -158,6 +158,8 @@ export class Roster implements AsyncDisposable {
     const added = await this.#newMember()
     const request = MemberAddRequest.create({ peerUrls: [added.peerUrl], isLearner: true })
     const id = await this.#addToCluster(request)
+    // The first version cannot read the data of a cluster that has been upgraded.
+    this.#upgrades.set(added, Math.max(0, ...this.#upgrades.values()))
     this.members.push(added)
     await this.start(added, '--initial-cluster-state', 'existing')
     await waitFor(
