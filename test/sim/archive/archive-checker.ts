@@ -44,7 +44,11 @@ export class ArchiveChecker {
       ids.every(({ length }) => length <= 1),
       `${at}, one cluster has the timelines ${ids.flat().join(', ')}`,
     )
-    for (const { after } of all.timelines.flatMap(({ gaps }) => gaps)) {
+    // Until a period follows, the archive is only behind, and uploads in flight may close the gap.
+    const gaps = all.timelines.flatMap(({ gaps, periods }) =>
+      gaps.filter(({ after }) => periods.some(({ first }) => first.index > after.index)),
+    )
+    for (const { after } of gaps) {
       const isReported = this.reportedGaps.some((index) => index <= after.index)
       assert(isReported, `${at}, the archive has an unreported gap after index ${after.index}`)
     }

@@ -268,6 +268,8 @@ export class SimulatedMember {
     if (message === 'saved backup') this.backupsSaved++
     const { error } = fields
     if (level !== 'error' && !faultWarnings.has(message)) return
+    // A leader that was rolled back must reject what its followers proposed for the newer release.
+    if (this.isRolledBack && /^command requires metastore/.test(`${fields.problem}`)) return
     if (error !== undefined) {
       if (isExpected(error) || this.#isExcused(error)) return
       if (hasCode(error, 'backup-unreachable')) return

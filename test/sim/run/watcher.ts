@@ -15,6 +15,7 @@ const lookMs = 300
 export class Watcher {
   promises: WatchChecker
   private stream: WatchStream | undefined
+  private member: SimulatedMember | undefined
   private serving: Serving | undefined
   private readonly asked
   private readonly request
@@ -61,6 +62,8 @@ export class Watcher {
     const { world } = this
     for (;;) {
       if (this.stream === undefined) this.open(world.anyMember())
+      // A member that replaces itself closes its port, and opens another in the same process.
+      else if ((this.member.serving ?? this.serving) !== this.serving) this.leave()
       else if (this.serving?.process.isPaused === false) this.look(this.stream)
       await world.wait(1 + world.random.below(lookMs))
     }
@@ -83,6 +86,7 @@ export class Watcher {
   private open(member: SimulatedMember): void {
     const { serving } = member
     if (serving === undefined || serving.process.isPaused) return
+    this.member = member
     this.serving = serving
     const { compactedAt, nextRevision } = this.promises
     this.seenBefore += this.promises.seen
