@@ -169,10 +169,13 @@ export class Proposer {
     command: Command,
     options: WriteOptions,
   ): Promise<Response> {
-    const { stamps } = this.#parts
+    const { stamps, versions } = this.#parts
     const { caller, reason, signal } = options
     const proposed = ready.then(() => {
       if (signal?.aborted) throw writeCanceledError(signal.reason)
+      // A member may have been added or downgraded meanwhile.
+      const rejection = versions.rejectionOf(command)
+      if (rejection !== undefined) throw rejection
       if (stamps.isEnabled) stamps.add(command, caller, reason)
       return this.#submit<Response>(command, options)
     })

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest'
 import { anonymous, topicController } from '../../../src/base/caller.js'
 import { KeyValueState, thisRelease } from '../../../src/store/mvcc/index.js'
+import { Stamps } from '../../../src/store/stamps.js'
 import {
   type ChangeAuth,
   KeyChange,
@@ -215,4 +216,17 @@ test('a list that skips leased keys also skips rollout records', async () => {
     expect((await list(false)).events).toHaveLength(2)
     expect((await list(true)).events).toEqual([])
   }
+})
+
+test('a rollback is rejected if a member is added while it waits for the clocks', async () => {
+  await using setup = await start()
+  const { cluster } = setup
+  const store = cluster.store(1n)
+  await cluster.wait(store.put({ key: record, value: bytes('{}') }))
+  using ready = vi.spyOn(Stamps.prototype, 'ready')
+  ready.mockImplementationOnce(async () => {
+    await store.cluster.addMember({ peerUrls: ['http://m4:2380'], isLearner: true })
+  })
+  const rollback = store.history.rollback({ ...range, targetRevision: 2 })
+  expect(await rejection(cluster.wait(rollback))).toBe('not-capable')
 })
