@@ -56,6 +56,13 @@ export class RecoveryCheck {
     await this.becomesLive()
     const { appliedLog, leases, members, watchers, clock } = this.world
     await this.reach('all requests complete', this.world.clientsEnded, quietWithinMs)
+    // A member whose first attempt was lost repeats it only after the request timeout.
+    const hasPublished = ({ id, serving }: SimulatedMember) => !!serving?.store.versionOf(id)
+    await this.reach(
+      'members publish their versions',
+      () => members.every(hasPublished),
+      quietWithinMs,
+    )
     const lateMs = clock.nowMs() + latestMessageMs
     clock.schedule(latestMessageMs, () => {})
     await this.world.wait(() => clock.nowMs() >= lateMs, latestMessageMs)
