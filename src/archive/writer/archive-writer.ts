@@ -14,6 +14,7 @@ import {
   type BaseManifest,
   type Compress,
   findTip,
+  type Gap,
   newWriterId,
   type Origin,
   type Position,
@@ -454,8 +455,17 @@ export class ArchiveWriter {
     const { logger, target } = this.#options
     const fields = { location: target.locate(), timeline: start.timeline, revision }
     if (start.kind === 'new') logger.info('started a timeline of the continuous backup', fields)
-    else if (start.kind === 'continue') logger.info('continuing the continuous backup', fields)
-    else {
+    else if (start.kind === 'continue') {
+      logger.info('continuing the continuous backup', fields)
+      // The previous writer may have stopped before it noticed.
+      const { openGap } = start.tip
+      if (openGap)
+        this.#reportGap(
+          openGap,
+          start.timeline,
+          'the continuous backup has a gap that an earlier writer left',
+        )
+    } else {
       // Until the new period has a base, further attempts only widen the same gap.
       const { hasBase, position } = start.tip
       if (hasBase && position.index !== this.#countedGapIndex) this.#countGap()
@@ -529,16 +539,24 @@ export class ArchiveWriter {
 
   /** Another writer may have begun the same timeline, with uploads that arrived too late to be seen. */
   #reportEarlierStart(tenure: Tenure, { lastGap }: Tip): void {
-    const { logger, target } = this.#options
     const { start, manifest } = tenure.run
     tenure.isNew = false
     if (lastGap === undefined || lastGap.after.index >= start.index) return
+    const message = 'the continuous backup has a gap, because two members started its timeline'
+    this.#reportGap(lastGap, manifest.timeline, message)
+  }
+
+  #reportGap({ after, before }: Gap, timeline: string, message: string): void {
+    const { logger, target } = this.#options
+    if (after.index <= this.#countedGapIndex) return
+    this.#countedGapIndex = after.index
     this.#countGap()
-    logger.warn('the continuous backup has a gap, because two members started its timeline', {
+    logger.warn(message, {
       location: target.locate(),
-      timeline: manifest.timeline,
-      revision: lastGap.before.revision,
-      lastArchivedRevision: lastGap.after.revision,
+      timeline,
+      revision: before.revision,
+      lastArchivedRevision: after.revision,
+      afterIndex: after.index,
     })
   }
 

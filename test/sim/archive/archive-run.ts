@@ -66,6 +66,8 @@ export class ArchiveRun {
 
   /** A member may report a gap only if its WAL no longer has the entries, or too many to load. */
   logged({ name, node }: SimulatedMember, { fields }: LogLine): void {
+    // It has found a gap that is not of its own choosing.
+    if (fields.afterIndex !== undefined) this.checker.reportedGaps.push(Number(fields.afterIndex))
     if (fields.lastArchivedIndex === undefined) return
     const index = Number(fields.lastArchivedIndex)
     this.#world.note(`${name} reports a gap after index ${index}`)

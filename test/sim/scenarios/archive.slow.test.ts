@@ -138,6 +138,25 @@ test('the first base is completed although another member began the same timelin
   await expectRestorable(cluster, [...(await write(cluster, 'after it', 1))])
 })
 
+test('a new writer reports a gap only until a base follows it', async () => {
+  const flags = [...archiveFlags, '--backup-every=1h']
+  const cluster = await SimulatedCluster.start({ names: ['a'], flags })
+  const { objects } = cluster.bucket
+  async function reportsAfterRestart(meanwhile = () => {}) {
+    await write(cluster, 'before', 4)
+    await cluster.stop('a')
+    meanwhile()
+    await cluster.start('a')
+    await cluster.advance(3000)
+    await expectRestorable(cluster, [...(await write(cluster, 'after', 1))])
+    return cluster.logs('a').filter(({ message }) => message.includes('has a gap')).length
+  }
+  const segments = () => [...objects.keys()].filter((name) => name.endsWith('.seg'))
+  expect(await reportsAfterRestart()).toBe(0)
+  expect(await reportsAfterRestart(() => objects.delete(segments().at(-3)))).toBe(1)
+  expect(await reportsAfterRestart()).toBe(1)
+})
+
 test('a restore rejects the writes that the quota rejected, and clears its alarm', async () => {
   const flags = [...archiveFlags, '--quota-backend-bytes=4000']
   const cluster = await SimulatedCluster.start({ names: ['a'], flags })

@@ -21,6 +21,8 @@ export interface Tip {
   readonly first: Position | undefined
   /** Reliable only in a young timeline, because older runs are not read. */
   readonly lastGap: Gap | undefined
+  /** A gap that no base follows yet. */
+  readonly openGap: Gap | undefined
 }
 
 /** Finds the end of a timeline's longest history. Reads only the runs since the newest base. */
@@ -37,7 +39,13 @@ export async function findTip(
   const contents = contentsOf(survey, history)
   const { periods, gaps } = describeTimeline(timeline, survey, contents, listing)
   const period = periods.at(-1)
-  const common = { isForked: forks.length > 0, first: contents.positions[0], lastGap: gaps.at(-1) }
+  const openGap = period && gaps.find(({ after }) => after.index >= period.last.index)
+  const common = {
+    isForked: forks.length > 0,
+    first: contents.positions[0],
+    lastGap: gaps.at(-1),
+    openGap,
+  }
   const base = period?.bases.at(-1)
   const stretch = contents.stretches.toSorted((a, b) => a.last.index - b.last.index).at(-1)
   const archived = stretch?.last.index ?? -1
