@@ -5,6 +5,7 @@ import type { Engine, EngineView } from '../engine/engine.js'
 import { withRangesOf } from './revision-info/info-table.js'
 import { readRows } from './rows/row-reader.js'
 import * as rows from './rows/rows.js'
+import { TableCensus, type TableSizes } from './rows/table-census.js'
 import { decodeRows, RowEncoder } from './snapshot.js'
 import type { Pause } from './steps.js'
 
@@ -27,8 +28,14 @@ const maxChunkBytes = 16 * 1024 * 1024
  * Encodes what apply depends on and a backup lacks: the quota, the required version, the grant
  * index of each lease, and so on. The layout is the row format (1 byte), then zlib streams of
  * whole rows (see `encodeRows`), each preceded by its length (4 bytes, little-endian).
+ * @throws MetastoreError `disk-failed` if a scan returns fewer rows than `sizes` has
  */
-export async function encodeApplyState(view: EngineView, pause: Pause): Promise<Buffer> {
+export async function encodeApplyState(
+  view: EngineView,
+  sizes: TableSizes,
+  pause: Pause,
+): Promise<Buffer> {
+  const census = new TableCensus(sizes)
   const parts: Buffer[] = [Buffer.from([currentFormat('rows')])]
   const encoder = new RowEncoder()
   const endChunk = () => parts.push(deflateChunk(encoder.take()))
@@ -40,12 +47,14 @@ export async function encodeApplyState(view: EngineView, pause: Pause): Promise<
     const range = { ...rows.rowsWithPrefix(prefix), priority: 'background' } as const
     for await (const some of readRows(view, range)) {
       for (const row of some) {
+        census.add(row.key)
         encoder.add(row)
         if (encoder.length >= fullChunkBytes) endChunk()
       }
       await pause()
     }
   }
+  census.verify()
   endChunk()
   return Buffer.concat(parts)
 }

@@ -15,6 +15,7 @@ import type { UncertainTimes } from './revision-info/uncertain-times.js'
 import { isMarkerKey, RevisionGaps } from './rows/revision-gaps.js'
 import { readRows } from './rows/row-reader.js'
 import {
+  alarmPrefix,
   changeRow,
   changeRows,
   decodeMeta,
@@ -151,7 +152,8 @@ export function captureContents(
     },
     liveChanges: () => liveChanges(index, view, revision),
     revisionInfos: () => readAllInfo(view, infoSizes, uncertain, pause),
-    applyState: () => encodeApplyState(view, pause),
+    applyState: () =>
+      encodeApplyState(view, { [leasePrefix]: leaseCount, [alarmPrefix]: alarms.length }, pause),
     close: () => reader.close(),
   }
 }

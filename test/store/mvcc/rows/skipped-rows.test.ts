@@ -110,6 +110,13 @@ test.each([
   await expect(wholeScans[scan](state)).rejects.toMatchObject(skipped)
 })
 
+test("the apply state of a backup's base fails if a lease is skipped", async () => {
+  const { engine, state } = await openState()
+  await expect(state.capture(noPause).applyState()).resolves.toBeInstanceOf(Buffer)
+  engine.skipped = [leaseRow(7n)]
+  await expect(state.capture(noPause).applyState()).rejects.toMatchObject(skipped)
+})
+
 test('history needs no lookups for recent revisions with a single change', async () => {
   const { engine, state } = await openState()
   await applyAll(state, put('f'), put('g'))
