@@ -1,11 +1,11 @@
 // `README.md` has the rules of early commit, and the safety argument.
 
 import type { RaftLog } from './log.js'
-import type { Progress, ProgressTracker } from './progress.js'
+import type { ProgressTracker } from './progress.js'
 import { isQuorumOfTwo } from './quorum.js'
 import type { CommitPermit, Configuration, MemberId, PermitReport } from './types.js'
 
-/** After more heartbeat intervals than this, a follower counts as silent, or its disk as stalled. */
+/** After more heartbeat intervals than this, a follower counts as silent or lagging. */
 const patienceHeartbeats = 2
 
 /** The follower's side: commits the entries that both it and the leader have synced. */
@@ -63,15 +63,6 @@ class Follower {
   /** The latest ReadIndex round to which it responded with a report. */
   reportedRound = 0
   ticksSinceReport = Number.POSITIVE_INFINITY
-  /** For how long its match index has stayed the same although it lacks entries. */
-  stalledTicks = 0
-  #match = 0
-
-  tick({ match }: Progress, lastIndex: number): void {
-    this.ticksSinceReport += 1
-    this.stalledTicks = match === this.#match && match < lastIndex ? this.stalledTicks + 1 : 0
-    this.#match = match
-  }
 }
 
 /** The leader's side: which followers get permits, and how far ahead of the leader they can be. */
@@ -81,6 +72,8 @@ export class PermitIssuer {
   readonly #tracker: ProgressTracker
   readonly #patienceTicks: number
   readonly #followers = new Map<MemberId, Follower>()
+  /** The log's last index at each of the last `patienceTicks` ticks, oldest first. */
+  readonly #recentEnds: number[]
   #isEnabled = false
 
   constructor(leaderId: MemberId, log: RaftLog, tracker: ProgressTracker, heartbeatTicks: number) {
@@ -88,6 +81,7 @@ export class PermitIssuer {
     this.#log = log
     this.#tracker = tracker
     this.#patienceTicks = patienceHeartbeats * heartbeatTicks
+    this.#recentEnds = Array<number>(this.#patienceTicks).fill(0)
   }
 
   isEnabledFor(id: MemberId): boolean {
@@ -115,19 +109,21 @@ export class PermitIssuer {
    * entries of earlier terms, and no membership change is in progress.
    */
   tick(configuration: Configuration, isSettled: boolean): void {
-    let hasStalledVoter = false
+    this.#recentEnds.push(this.#log.lastIndex)
+    const dueIndex = this.#recentEnds.shift() ?? 0
+    let hasLaggingVoter = false
     let hasEnabled = false
     for (const [id, progress] of this.#tracker.others()) {
       const follower = this.#followerOf(id)
-      follower.tick(progress, this.#log.lastIndex)
+      follower.ticksSinceReport += 1
       const isQuorum = isQuorumOfTwo(configuration, this.#leaderId, id)
       const isSilent = follower.ticksSinceReport > this.#patienceTicks
-      const isStalled = progress.isActive && follower.stalledTicks > this.#patienceTicks
+      const isLagging = progress.isActive && progress.match < dueIndex
       follower.isEnabled = isQuorum && !isSilent && progress.state === 'replicate'
       hasEnabled ||= follower.isEnabled
-      hasStalledVoter ||= isQuorum && isStalled
+      hasLaggingVoter ||= isQuorum && isLagging
     }
-    this.#isEnabled = isSettled && hasEnabled && !hasStalledVoter
+    this.#isEnabled = isSettled && hasEnabled && !hasLaggingVoter
   }
 
   /** Called when a membership change is appended. */

@@ -299,6 +299,29 @@ describe('a read does not wait for an entry that cannot be committed', () => {
     const index = write(without(2n))
     expect(read(without(2n))()).toBe(index - 1)
   })
+
+  test('if one follower is catching up and the other then falls silent', () => {
+    const { cluster, members, stalled, write, read, tick } = start()
+    stalled.add(members[2])
+    for (let at = 0; at < 10; at++) write(() => true)
+    for (let at = 0; at < 5; at++) {
+      cluster.persist(members[2])
+      tick(1)
+    }
+    const index = write(without(2n))
+    expect(read(without(2n))()).toBe(index - 1)
+  })
+})
+
+test('early commit continues under load while a follower stays one heartbeat behind', () => {
+  const { cluster, members, stalled, write, tick, committedOn } = start()
+  stalled.add(members[2])
+  for (let at = 0; at < 10; at++) {
+    const earlier = members[2].writes.length
+    expect(committedOn(write())).toEqual([2n])
+    for (let done = 0; done < earlier; done++) cluster.persist(members[2])
+    tick(1)
+  }
 })
 
 describe('a revoked permit commits nothing', () => {
