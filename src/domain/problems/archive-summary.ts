@@ -26,7 +26,7 @@ export interface ArchiveReport {
   readonly hasLeader: boolean
   readonly writing: boolean
   readonly failing: boolean
-  readonly appliedRevision: number
+  readonly appliedIndex: number
   readonly archivedRevision: number
   readonly lagMs: number
   /** As in `ArchiveStatus`. */
@@ -46,13 +46,13 @@ export function summarizeArchive(reports: readonly ArchiveReport[]): ArchiveSumm
   const assistants = informed.filter(({ writing, records }) => !writing && records === 'writing')
   const judges = writer ? [writer, ...assistants] : informed
   const omitsRecords = reports.some(({ records }) => records === 'omitted')
-  const revision = Math.max(...reports.map(({ archivedRevision }) => archivedRevision))
   // Another member can acknowledge a write before the writer applies it, even if that is the leader.
   // Its own lag would overstate the age of that write.
-  const isBehind = informed.some((each) => each.lagMs > 0 && each.appliedRevision > revision)
+  const isBehind =
+    writer && informed.some((each) => each.lagMs > 0 && each.appliedIndex > writer.appliedIndex)
   return {
     lagSeconds: Math.max(isBehind ? 1 : 0, ...judges.map(({ lagMs }) => lagMs)) / 1000,
-    revision,
+    revision: Math.max(...reports.map(({ archivedRevision }) => archivedRevision)),
     ...(writer && { writer: writer.name }),
     failing: reports
       .filter(({ failing }) => failing)

@@ -12,8 +12,8 @@ export function archiveOf(observations: readonly Observation[]): ArchiveSummary 
     observations.flatMap((each) => {
       const { status, details: { archive } = {} } = each
       if (status === undefined || archive === undefined) return []
-      const appliedRevision = status.header?.revision ?? 0
-      return { ...archive, appliedRevision, name: nameOf(each), hasLeader: status.leader !== 0n }
+      const appliedIndex = status.raftAppliedIndex
+      return { ...archive, appliedIndex, name: nameOf(each), hasLeader: status.leader !== 0n }
     }),
   )
 }

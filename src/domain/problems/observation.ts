@@ -33,7 +33,7 @@ export interface ObservedDetails {
   readonly backups?:
     | { readonly failing: boolean; readonly overdue?: boolean | undefined }
     | undefined
-  readonly archive?: Omit<ArchiveReport, 'appliedRevision' | 'name' | 'hasLeader'> | undefined
+  readonly archive?: Omit<ArchiveReport, 'appliedIndex' | 'name' | 'hasLeader'> | undefined
   readonly problems?:
     | { readonly findings: readonly Readonly<Record<keyof Problem, string>>[] }
     | undefined

@@ -11,7 +11,7 @@ export function archiveOf(members: readonly KnownMember[]): ArchiveSummary | und
       hasLeader: (status?.leader ?? '0') !== '0',
       writing: archive.writing ?? false,
       failing: archive.failing ?? false,
-      appliedRevision: Number(status?.header?.revision ?? 0),
+      appliedIndex: Number(status?.raftAppliedIndex ?? 0),
       archivedRevision: Number(archive.archived_revision ?? 0),
       lagMs: Number(archive.lag_ms ?? 0),
       records: archive.records,

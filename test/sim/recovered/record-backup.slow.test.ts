@@ -43,7 +43,7 @@ function statusOf({ cluster }: TopicSite, reachable = cluster.running): string {
     return {
       ...archive,
       name,
-      appliedRevision: status.header.revision,
+      appliedIndex: status.raftAppliedIndex,
       hasLeader: status.leader !== 0n,
     }
   })

@@ -213,10 +213,16 @@ test('the backup is not up to date while its writer, the leader, trails a follow
   await cluster.advance(10_000)
   expect(describeArchive(summary())).toContain('up to date')
   const [, follower] = await leaderFirst(cluster)
-  await put(cluster, follower, 'key', 'new')
-  expect(describeArchive(summary())).toContain('1 s behind')
-  await cluster.advance(10_000)
-  expect(describeArchive(summary())).toContain('up to date')
+  // A grant takes no revision.
+  for (const write of [
+    () => put(cluster, follower, 'key', 'new'),
+    () => cluster.complete(cluster.store(follower).leaseGrant({ id: 7n, ttl: 600 })),
+  ]) {
+    await write()
+    expect(describeArchive(summary())).toContain('1 s behind')
+    await cluster.advance(10_000)
+    expect(describeArchive(summary())).toContain('up to date')
+  }
 })
 
 describe.each(Object.entries(diskFaults))("with the followers' disks %s", (_name, inject) => {
