@@ -135,7 +135,7 @@ const repeats: Projects = {
     ...ordinary,
     env: grpcJs,
     include: [
-      'test/{api/grpc,member,cli,client,embed}/**/*.test.ts',
+      'test/{api/grpc,member,extras,system,cli,client,embed}/**/*.test.ts',
       'test/api/http/protocols.test.ts',
     ],
     exclude: ['test/member/{configuration,migrations,data-directory}/**', '**/logger-adapter.*'],
@@ -158,7 +158,7 @@ const repeats: Projects = {
     setupFiles: [...isolated.setupFiles, 'test/runner/encrypted-setup.ts'],
     include: [
       'test/archive/{replay,snapshots}/*.slow.test.ts',
-      'test/member/backup/scheduled-backups.test.ts',
+      'test/extras/backup/scheduled-backups.test.ts',
       'test/member/decide/restore.slow.test.ts',
       'test/cli/commands/backup/archive-commands.slow.test.ts',
       'test/cluster/continuous-backup.slow.test.ts',
@@ -171,7 +171,7 @@ const repeats: Projects = {
     env: { METASTORE_TEST_IO_THREADS: '2' },
     include: [
       'test/{api,net/rpc}/**/*.test.ts',
-      'test/member/**/{audit-log,connection-limits,listeners,tls}.slow.test.ts',
+      'test/{member,system}/**/{audit-log,connection-limits,listeners,tls}.slow.test.ts',
     ],
     exclude: ['**/fuzz.*'],
   },

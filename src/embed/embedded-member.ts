@@ -1,7 +1,7 @@
 import { invariant } from '../base/errors/errors.js'
 import type { ProcessRef } from '../base/time/process-ref.js'
 import type { MemberConfiguration } from '../member/configuration/index.js'
-import type { MemberEnvironment } from '../member/environment.js'
+import type { FullEnvironment } from '../member/extras.js'
 import { Member, mayRejoinAfter } from '../member/member.js'
 import type { ProgramStore } from '../store/index.js'
 
@@ -14,14 +14,14 @@ export class EmbeddedMember {
   /** Updated in place, because a successor on port 0 gets another port. */
   readonly endpoints: string[] = []
   readonly #stop = new AbortController()
-  readonly #environment: MemberEnvironment
+  readonly #environment: FullEnvironment
   #current: Member | undefined
   #endTurn: (failure?: Error) => void = () => {}
 
   /** `environment.onFatal` is called only for a failure that no successor overcomes. */
   constructor(
     configuration: MemberConfiguration,
-    environment: MemberEnvironment,
+    environment: FullEnvironment,
     processRef: ProcessRef,
   ) {
     this.#environment = environment

@@ -1,8 +1,8 @@
 import type { ConnectionOptions } from 'node:tls'
 import type { AuditLog, MemberActivities, MemberStatuses, WaitingState } from '../api/grpc/index.js'
 import type { MemberBackups, WorkCounts } from '../api/http/index.js'
-import type { Catalogue, Compress, MergeTuning } from '../archive/format/index.js'
-import type { openTarget, Target } from '../archive/target/index.js'
+import type { Compress, MergeTuning } from '../archive/format/index.js'
+import type { openTarget } from '../archive/target/index.js'
 import type { Logger } from '../base/logging/logger.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
@@ -24,7 +24,6 @@ import type {
   SocketUrl,
 } from './configuration/index.js'
 import type { MemberDisk } from './data-directory/member-disk.js'
-import type { MemberIdentity } from './data-directory/member-identity.js'
 
 /** Everything outside a member that it uses. The simulator supplies its own. */
 export interface MemberEnvironment {
@@ -42,8 +41,6 @@ export interface MemberEnvironment {
   /** Reads the memory available to the process, cgroup limits included. Default: unlimited. */
   readonly memoryBytes?: (() => number) | undefined
   readonly tuning?: MemberTuning | undefined
-  /** Creates the data directory from the latest state in a continuous backup. */
-  readonly restoreArchive?: ((options: ArchiveLoadOptions) => Promise<LoadedArchive>) | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
@@ -73,28 +70,6 @@ export interface AuditOutput {
   write(line: string): void
   /** Waits briefly for queued lines to be written. */
   close(): Promise<void>
-}
-
-export type RestoreEnvironment = Pick<MemberEnvironment, 'clock' | 'disk' | 'random'>
-
-export interface ArchiveLoadOptions {
-  readonly environment: RestoreEnvironment & Pick<MemberEnvironment, 'logger'>
-  readonly identity: MemberIdentity
-  readonly configuration: MemberConfiguration
-  readonly target: Target
-  readonly catalogue: Catalogue
-  readonly timeline: string
-  readonly signal: AbortSignal | undefined
-}
-
-export interface LoadedArchive {
-  readonly timeline: string
-  /** The last revision in the backup, and its time. */
-  readonly restoredRevision: number
-  readonly restoredTime: string | undefined
-  /** When the topic records were saved, if there are any. */
-  readonly recordsTime: string | undefined
-  readonly warnings: readonly string[]
 }
 
 /** Time and the event loop. The function properties are called without `this`. */

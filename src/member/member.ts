@@ -1,5 +1,3 @@
-import type { TargetFiles } from '../archive/target/index.js'
-import { backupFiles } from '../archive/writer/index.js'
 import { abortable } from '../base/async/cancel-signal.js'
 import { hasCode } from '../base/errors/errors.js'
 import { withDeadline } from '../base/time/clock.js'
@@ -12,12 +10,11 @@ import { Markers } from './data-directory/markers.js'
 import { decideStart } from './decide/decide-start.js'
 import type { ClientListener, MemberEnvironment } from './environment.js'
 import { OutdatedStart, RecoveryChanged, withDamageRemedy } from './errors.js'
+import type { FullEnvironment, MemberExtras } from './extras.js'
 import { installDirectory } from './install/install-directory.js'
 import { withAuditLog } from './open/open-audit-log.js'
-import { openBackupTarget } from './open/open-backup-target.js'
 import { type OpenedData, openData } from './open/open-data.js'
 import type { PeerHost } from './peers/peer-host.js'
-import { loadRecovery } from './recover/load-steps.js'
 import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
 import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
@@ -69,10 +66,7 @@ export class Member {
    * @throws MetastoreError `configuration-invalid`, `address-unusable`, `data-directory-unusable`,
    * `log-corrupt`, `data-corrupt`, `no-space`, `disk-failed`; or the abort reason of `signal`
    */
-  static start(
-    configuration: MemberConfiguration,
-    environment: MemberEnvironment,
-  ): Promise<Member> {
+  static start(configuration: MemberConfiguration, environment: FullEnvironment): Promise<Member> {
     return Member.run(configuration, environment, async (member) => member)
   }
 
@@ -82,23 +76,20 @@ export class Member {
    */
   static async run<T>(
     configuration: MemberConfiguration,
-    given: MemberEnvironment,
+    given: FullEnvironment,
     serve: (member: Member) => Promise<T>,
   ): Promise<T> {
     const logger = given.logger.with({ caller: 'member/member.ts' })
-    const { dataDirectory, walDirectory } = configuration
-    const markers = new Markers(given.disk.fileSystem, dataDirectory)
-    const ownDirectories = [dataDirectory, walDirectory].filter((path) => path !== undefined)
-    // Calls that hang outlive their attempt, so all attempts share one limit.
-    const targetFiles = backupFiles(given.disk.fileSystem, ownDirectories)
+    const markers = new Markers(given.disk.fileSystem, configuration.dataDirectory)
     const context = { configuration, environment: { ...given, logger }, markers }
+    const openBackup = given.extras.backupOpener(context)
     let failure: Error | undefined
     while (true) {
       // A rejection is final, and so is a second failure in a row.
       let mayRetry = false
       let member: Member | undefined
       try {
-        member = await Member.#attempt(context, targetFiles, failure, () => {
+        member = await Member.#attempt(context, given.extras, openBackup, failure, () => {
           mayRetry = failure === undefined
         })
         mayRetry = true
@@ -119,7 +110,8 @@ export class Member {
    */
   static async #attempt(
     context: Pick<Startup, 'configuration' | 'environment' | 'markers'>,
-    targetFiles: TargetFiles,
+    extras: MemberExtras,
+    openBackup: ReturnType<MemberExtras['backupOpener']>,
     failure: Error | undefined,
     onDecided: () => void,
   ): Promise<Member> {
@@ -128,7 +120,7 @@ export class Member {
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     let startError: unknown
     try {
-      const backupTarget = await openBackupTarget({ ...context, cleanup }, targetFiles)
+      const backupTarget = await openBackup(cleanup)
       const startup = {
         ...context,
         cleanup,
@@ -140,21 +132,20 @@ export class Member {
       let peers: PeerHost | undefined
       cleanup.defer(async () => {
         if (!hasCode(fatalErrors.first ?? startError, 'member-removed')) return
-        const { reportStrandedWrites } = await loadRecovery(environment)
-        await reportStrandedWrites(startup, peers?.members ?? []).catch((error: unknown) => {
+        await extras.reportRemoval(startup, peers?.members ?? []).catch((error: unknown) => {
           environment.logger.warn('failed to compare the local data with the cluster', { error })
         })
       })
       const data = await withAuditLog(startup, async (audited) => {
         const installed = await decideStart(audited, failure, {
-          resume: async (...given) => (await loadRecovery(environment)).resumeRecovery(...given),
-          install: installDirectory,
+          extras,
+          install: (decided, decision) => installDirectory(decided, extras, decision),
         }).catch((error: unknown) => {
           // Corruption at this stage is in a backup or in etcd's files.
           throw isIncomplete(error) ? withDamageRemedy(error, configuration) : error
         })
         onDecided()
-        return openData(installed).catch((error: unknown) => {
+        return openData(installed, extras).catch((error: unknown) => {
           throw isDamage(error) ? withDamageRemedy(error, configuration) : error
         })
       })

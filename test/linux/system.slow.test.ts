@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { expect, test, vi } from 'vitest'
 import { BlockSizes } from '../../src/base/disk/block-size.js'
 import { systemFileSystem } from '../../src/base/disk/file-system.js'
-import { memoryBytes } from '../../src/member/system/memory-limit.js'
+import { memoryBytes } from '../../src/system/memory-limit.js'
 
 test('fails instead of looping when the parent cannot contain directories', async () => {
   await expect(systemFileSystem.makeDirectory('/proc/metastore/data')).rejects.toThrow('mkdir')

@@ -1,6 +1,6 @@
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
-import { system } from '../../src/member/system/index.js'
+import { system } from '../../src/system/index.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
 
 /** Small sizes, so that a few writes yield several segments, a snapshot and a saved index. */

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest'
 import { generateBackupKey } from '../../src/archive/target/index.js'
-import { type RecoveryRequest, recover } from '../../src/member/recover/recover.js'
+import { type RecoveryRequest, recover } from '../../src/extras/recovery/recover/recover.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, type SimulatedBucket } from '../sim/world/bucket.js'

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { asProgram } from '../../src/base/caller.js'
 import { toHexId } from '../../src/base/ids.js'
-import { recover } from '../../src/member/recover/recover.js'
+import { recover } from '../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../src/store/index.js'
 import { put } from '../sim/scenarios/requests.js'
 import { peerUrlOf, SimulatedCluster } from '../sim/simulated-cluster.js'

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { writeOffer } from '../../src/archive/format/index.js'
-import { recover } from '../../src/member/recover/recover.js'
+import { recover } from '../../src/extras/recovery/recover/recover.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../src/archive/format/index.js'
 import { verifyArchive } from '../../src/archive/replay/index.js'
-import { recover } from '../../src/member/recover/recover.js'
+import { recover } from '../../src/extras/recovery/recover/recover.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, readerOf } from '../sim/world/bucket.js'

@@ -7,7 +7,8 @@ import { sourceTexts, textsOf } from '../docs/source-texts.js'
 import { listFiles, visit } from '../tidy/source-tree.js'
 
 /** The sources of problems, startup errors and a member's hints. Errors in the settings change no data. */
-const advising = /^src\/(domain\/problems|member(?!\/configuration)|store\/engine|consensus)\//
+const advising =
+  /^src\/(domain\/problems|member(?!\/configuration)|extras|system|store\/engine|consensus)\//
 
 const destructiveCommand =
   /--force|--replace\b|--restore-if-empty\b(?!:)|snapshot restore|metastore recover .* --from|member remove|accept-loss/

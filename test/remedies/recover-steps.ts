@@ -1,7 +1,7 @@
 // Follows the printed procedures that name `recover`, on a simulated cluster.
 
 import { expect } from 'vitest'
-import { recover } from '../../src/member/recover/recover.js'
+import { recover } from '../../src/extras/recovery/recover/recover.js'
 import type { SimulatedCluster } from '../sim/simulated-cluster.js'
 import { configurationOf } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'

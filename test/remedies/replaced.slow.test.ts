@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { recover } from '../../src/member/recover/recover.js'
+import { recover } from '../../src/extras/recovery/recover/recover.js'
 import { engineFlags, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, reliableBucket } from '../sim/world/bucket.js'

@@ -1,6 +1,6 @@
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
-import { system } from '../../src/member/system/index.js'
+import { system } from '../../src/system/index.js'
 import { type Bound, withBoundStore } from './bound-store.js'
 import { hostFlags } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'

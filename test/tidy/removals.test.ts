@@ -50,8 +50,11 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 moveEntries, 2 remove',
     'a staged restore that has never served, and a folder whose data has moved out',
   ],
-  'member/recover/scratch.ts': ['2 remove', 'the temporary files of a replay, and empty folders'],
-  'member/install/restore/restore.ts': [
+  'extras/recovery/recover/scratch.ts': [
+    '2 remove',
+    'the temporary files of a replay, and empty folders',
+  ],
+  'extras/backup/restore/restore.ts': [
     '1 remove, 1 rename',
     'an empty folder of an unfinished install',
   ],
@@ -59,7 +62,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 replaceFile',
     'a record that drops only what the log holds',
   ],
-  'member/backup/backup-urls.ts': ['1 replaceFile', 'its own record, which holds no data'],
+  'extras/backup/backup-urls.ts': ['1 replaceFile', 'its own record, which holds no data'],
   'member/data-directory/data-copies.ts': [
     '2 moveEntries, 4 remove',
     'fills a new copy; deletes reserves, markers, and copies that are neither oldest nor newest',
@@ -78,11 +81,11 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   'archive/writer/backup-files.ts': ['1 remove, 1 rename, 1 truncate', 'passes calls on'],
   'cli/commands/backup/snapshot-objects.ts': ['2 remove', 'its own temporary folders'],
   'cli/commands/backup/open-archive.ts': ['1 rm, 1 rmSync', 'its own temporary folder'],
-  'member/system/logs/audit-file.ts': ['1 rename', 'log rotation'],
-  'member/system/directory-lock.ts': ['1 rm, 1 rmdir, 2 unlink', 'the lock folder holds no data'],
+  'system/logs/audit-file.ts': ['1 rename', 'log rotation'],
+  'system/directory-lock.ts': ['1 rm, 1 rmdir, 2 unlink', 'the lock folder holds no data'],
   'member/data-directory/etcd-guard.ts': ['1 replaceFile', 'a fixed text that is never read'],
   'member/data-directory/import-record.ts': ['1 replaceFile', 'the import record'],
-  'member/system/logs/log-backups.ts': ['4 rm', 'log retention and compression'],
+  'system/logs/log-backups.ts': ['4 rm', 'log retention and compression'],
   'net/rpc/listeners.ts': ['1 unlink', 'a socket that nobody listens on'],
   'net/tls/own-certificate.ts': ['1 remove, 1 rename', 'a self-signed certificate'],
   'store/backup/snapshot-file.ts': [

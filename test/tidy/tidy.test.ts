@@ -20,6 +20,22 @@ const archive = [
   'archive/format',
   'archive/target',
 ]
+const belowMember = [
+  'api/grpc',
+  'api/http',
+  'topics/controller',
+  'topics/partitions',
+  'store',
+  'store/backup',
+  'store/mvcc',
+  'store/engine',
+  'consensus/peers',
+  'consensus/driver',
+  'net/dns',
+  'net/rpc',
+  'net/tls',
+  'wire',
+]
 /** What each module or submodule may import, from the lowest layer up. Everything may import `base` and `domain`. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
@@ -83,29 +99,18 @@ const mayImport: Record<string, readonly string[]> = {
     'consensus/raft',
     'wire',
   ],
-  member: [
-    ...archive,
-    'member/migrations',
-    'api/grpc',
-    'api/http',
-    'topics/backup',
-    'topics/controller',
-    'topics/partitions',
-    'store',
-    'store/backup',
-    'store/mvcc',
-    'store/engine',
-    'consensus/peers',
-    'consensus/driver',
-    'net/dns',
-    'net/rpc',
-    'net/threads',
-    'net/tls',
-    'wire',
-  ],
-  embed: ['member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
-  'embed/testing': ['embed', 'member', 'consensus/driver', 'consensus/raft'],
+  // It reads the archive's formats to plan a start, and reaches everything else through `MemberExtras`.
+  member: [...belowMember, 'archive/format', 'archive/target', 'member/migrations'],
+  'extras/backup': [...belowMember, ...archive, 'topics/backup', 'member'],
+  'extras/recovery': [...belowMember, ...archive, 'topics/backup', 'member', 'extras/backup'],
+  extras: ['archive/writer', 'member', 'extras/backup', 'extras/recovery'],
+  system: [...belowMember, 'net/threads', 'member', 'extras'],
+  embed: ['system', 'member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
+  'embed/testing': ['embed', 'system', 'member', 'consensus/driver', 'consensus/raft'],
   cli: [
+    'system',
+    'extras/backup',
+    'extras/recovery',
     'member',
     ...archive,
     'transfer',
@@ -127,7 +132,6 @@ const memberLayers = [
   'environment.ts',
   'etcd',
   'admission',
-  'ancestry',
   'recover-command.ts',
   'errors.ts',
   'client-ports.ts',
@@ -138,13 +142,10 @@ const memberLayers = [
   'report',
   'decide',
   'install',
-  'recover',
-  'fence',
   'open',
-  'backup',
   'serve',
+  'extras.ts',
   'member.ts',
-  'system',
 ]
 /** Files that use nothing from Node, so the web UI may import them too. */
 const portable = [
@@ -269,7 +270,7 @@ describe('the source tree', () => {
 
   test('a member reaches the system only through its environment', () => {
     // Configuration is parsed before a member starts.
-    const exempt = /^src\/member\/(system\/|configuration\/)/
+    const checked = /^src\/(extras\/|member\/(?!configuration\/))/
     const systemNames = [
       'systemClock',
       'systemFileSystem',
@@ -280,7 +281,7 @@ describe('the source tree', () => {
     const systemModules = /^node:(?!path$|zlib$)|^classic-level$|\/timers\.js$|\/system\//
     const globals = impureNames.filter((name) => name !== 'Date')
     const uses = sources
-      .filter(({ path }) => path.startsWith('src/member/') && !exempt.test(path))
+      .filter(({ path }) => checked.test(path))
       .flatMap((source) => {
         const imports = source.imports
           .filter(({ typeOnly, name }) => !typeOnly && name !== 'createHash')
@@ -356,7 +357,7 @@ describe('the tests', () => {
   test('those of `npm test` name no file that only Linux has', () => {
     const otherSuites =
       /\.(?:slow|rare)\.test\.ts$|^test\/(?:compat|guest|browser|kubernetes|package|power-loss|s3)\//
-    const withFakeFiles = /^test\/member\/system\/memory-limit\./
+    const withFakeFiles = /^test\/system\/memory-limit\./
     const linuxFile = /['"`]\/(?:proc|sys|dev)\/(?!null\b)/
     const naming = suites.filter(
       ({ path, text }) =>

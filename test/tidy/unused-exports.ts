@@ -19,7 +19,7 @@ export function unusedExports(
     for (const passedOn of source.imports) {
       if (passedOn.exportedAs === name || passedOn.exportedAs === '*')
         use(passedOn.from, passedOn.exportedAs === '*' ? name : passedOn.name)
-      if (name === '*' && passedOn.exportedAs !== undefined) use(passedOn.from, passedOn.name)
+      if (name === '*' && passedOn.exportedAs !== undefined) use(path, passedOn.exportedAs)
     }
     if (name === '*') for (const each of source.exports) used.add(`${path}: ${each}`)
   }

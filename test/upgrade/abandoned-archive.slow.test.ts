@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { findAbandonment, readCatalogue } from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { systemFileSystem } from '../../src/base/disk/file-system.js'
-import { nextUrls, readUrls } from '../../src/member/backup/backup-urls.js'
+import { nextUrls, readUrls } from '../../src/extras/backup/backup-urls.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { unpackFixture } from './fixture.js'
 

@@ -15,7 +15,6 @@ export { findDamagedSegments } from './catalogue/damaged-segments.js'
 export {
   type ArchivedMember,
   encodeMemberList,
-  isAt,
   readLatestMembers,
 } from './catalogue/member-lists.js'
 export {

@@ -1,11 +1,11 @@
 import type { Logger } from '../../base/logging/logger.js'
+import { isAt } from '../../base/network/peer-address.js'
 import {
   type Ancestry,
   type ArchivedMember,
   contests,
   encodeAncestry,
   hasWrites,
-  isAt,
   latestTimelines,
   lineageFrom,
   mayReplace,

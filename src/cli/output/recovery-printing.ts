@@ -1,7 +1,11 @@
-import type { Position } from '../../archive/format/index.js'
-import { isAt, type Offer } from '../../archive/format/index.js'
-import { hasUnusedRestore, type PeerFacts, type RecoveryFacts } from '../../member/recover/facts.js'
-import type { RecoveryPlan, SeedPlan } from '../../member/recover/plan.js'
+import type { Offer, Position } from '../../archive/format/index.js'
+import { isAt } from '../../base/network/peer-address.js'
+import {
+  hasUnusedRestore,
+  type PeerFacts,
+  type RecoveryFacts,
+} from '../../extras/recovery/recover/facts.js'
+import type { RecoveryPlan, SeedPlan } from '../../extras/recovery/recover/plan.js'
 import { formatTable } from './printing.js'
 
 export interface SourceRow {

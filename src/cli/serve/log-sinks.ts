@@ -10,7 +10,7 @@ import {
   type LogRotatorOptions,
   logFileFlags,
   logFileMode,
-} from '../../member/system/logs/log-file.js'
+} from '../../system/logs/log-file.js'
 import { RotatingLog } from './rotating-log.js'
 
 export interface LogSink {

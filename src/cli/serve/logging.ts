@@ -5,7 +5,7 @@ import { boundFields, type TextFilter } from '../../base/logging/log-fields.js'
 import { type LogFields, type Logger, logCounts } from '../../base/logging/logger.js'
 import { systemClock } from '../../base/time/clock.js'
 import type { LogLevel, LogOutput, LogRotation } from '../../member/configuration/index.js'
-import { LogQueue } from '../../member/system/logs/log-queue.js'
+import { LogQueue } from '../../system/logs/log-queue.js'
 import { type LogSink, openSink } from './log-sinks.js'
 
 /** Where log lines go; each call writes one whole line. */

@@ -17,7 +17,7 @@ import {
   LogRotator,
   type LogRotatorOptions,
   logFileMode,
-} from '../../member/system/logs/log-file.js'
+} from '../../system/logs/log-file.js'
 
 /** A log file that is renamed to a backup before a line would take it past the size limit. */
 export class RotatingLog {

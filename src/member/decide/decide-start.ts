@@ -22,14 +22,13 @@ import {
 import { serveOffer } from './ask-peers.js'
 import { decide, pollIntervalMs } from './decide.js'
 import { withDiscoveredMembers } from './discovery.js'
-import { identityFromFlags } from './facts.js'
+import { type FoundArchive, identityFromFlags } from './facts.js'
 import { peersToAsk } from './find-members.js'
-import { archiveIntervalMs, Inquiry } from './inquiry.js'
+import { archiveIntervalMs, Inquiry, type InquiryExtras } from './inquiry.js'
 import type { DiskState } from './inspect-disk.js'
 import { logStart } from './log-start.js'
 import { bootstrapFlags } from './plan-later.js'
 import { awaitKey, mayRestore, ownOffer } from './plan-loading.js'
-import type { FoundArchive } from './read-archive.js'
 import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
 import { Waiting } from './waiting.js'
 
@@ -45,9 +44,16 @@ export interface Decision {
   readonly setsAside: boolean
 }
 
-interface Steps {
+export interface DecideExtras extends InquiryExtras {
   /** Continues what `metastore recover` has prepared, before anything else is decided. */
-  readonly resume: (startup: ConnectedStartup, waiting: Waiting) => Promise<ConfirmSeed | undefined>
+  readonly resumeRecovery: (
+    startup: ConnectedStartup,
+    waiting: Waiting,
+  ) => Promise<ConfirmSeed | undefined>
+}
+
+interface Steps {
+  readonly extras: DecideExtras
   readonly install: (startup: Startup, decision: Decision) => Promise<DataDirectory | undefined>
 }
 
@@ -101,7 +107,7 @@ async function untilInstalled(
 }
 
 async function decideAndInstall(
-  { resume, install, openTls, waiting, ...given }: UndecidedStartup,
+  { extras, install, openTls, waiting, ...given }: UndecidedStartup,
   failure: Error | undefined,
   attempt: CleanupStack,
 ): Promise<IdentifiedStartup> {
@@ -109,7 +115,7 @@ async function decideAndInstall(
   const location = directoryOf(given)
   const isRecovering = location && (await readRecoveryRecord(location))
   const confirmSeed = isRecovering
-    ? await resume({ ...given, tls: await openTls() }, waiting)
+    ? await extras.resumeRecovery({ ...given, tls: await openTls() }, waiting)
     : undefined
   const state = await readDiskState(given)
   const { configuration, disk, etcd } = await readDiskAndFlags(given, state, failure)
@@ -117,7 +123,7 @@ async function decideAndInstall(
   const recovery = location && (await RecoveryFile.open(location))
   const startup: ConnectedStartup = { ...given, configuration, recovery, tls: await openTls() }
   const lostIds = await markers.list('data-lost')
-  const inquiry = new Inquiry(startup, disk, lostIds, pollIntervalMs, (facts) =>
+  const inquiry = new Inquiry(startup, extras, disk, lostIds, pollIntervalMs, (facts) =>
     waiting.observe(facts),
   )
   attempt.defer(inquiry.close)

@@ -1,6 +1,12 @@
 // What a member knows when it decides how to start.
 
-import type { Abandonment, ArchivedMember } from '../../archive/format/index.js'
+import type {
+  Abandonment,
+  ArchivedMember,
+  Catalogue,
+  Timeline,
+} from '../../archive/format/index.js'
+import type { Target } from '../../archive/target/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { clusterIdOf, initialMemberId } from '../../base/ids.js'
 import type { SeedOffer } from '../../wire/index.js'
@@ -85,6 +91,12 @@ export type ArchiveFacts = {
       readonly abandoned?: Abandonment | undefined
     }
 )
+
+export interface FoundArchive {
+  readonly facts: ArchiveFacts
+  /** What a restore would load. */
+  readonly source?: { target: Target; catalogue: Catalogue; timeline: Timeline }
+}
 
 /** The identity in a new cluster. The IDs match those that etcd derives from the same flags. */
 export function identityFromFlags(flags: MemberConfiguration): MemberIdentity {

@@ -1,7 +1,8 @@
 // Which listed member is this one, and which peers belong to its cluster.
 
-import { type ArchivedMember, isAt } from '../../archive/format/index.js'
+import type { ArchivedMember } from '../../archive/format/index.js'
 import { initialMemberId } from '../../base/ids.js'
+import { isAt } from '../../base/network/peer-address.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'

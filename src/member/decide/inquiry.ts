@@ -1,3 +1,4 @@
+import type { Target } from '../../archive/target/index.js'
 import { CancelSource, toAbortSignal } from '../../base/async/cancel-signal.js'
 import { pause } from '../../base/time/clock.js'
 import {
@@ -6,13 +7,21 @@ import {
   maxTimeoutDoublings,
   peerTimeouts,
 } from '../../consensus/peers/index.js'
-import type { ConnectedStartup } from '../startup.js'
+import type { ConnectedStartup, Startup } from '../startup.js'
 import { askPeer, openDescriber } from './ask-peers.js'
-import type { DiskFacts, PeerFacts, StartFacts } from './facts.js'
+import type { DiskFacts, FoundArchive, PeerFacts, StartFacts } from './facts.js'
 import { peersToAsk } from './find-members.js'
-import { type FoundArchive, readArchive } from './read-archive.js'
 
 export const archiveIntervalMs = 5000
+
+export interface InquiryExtras {
+  /** Finds what an automatic restore would load. A failure is a finding. */
+  readonly readArchive: (
+    startup: Startup,
+    target: Target,
+    signal: AbortSignal,
+  ) => Promise<FoundArchive>
+}
 
 /**
  * Keeps asking the peers and reading the archive. Each has its own loop, so that one that hangs delays
@@ -21,6 +30,7 @@ export const archiveIntervalMs = 5000
 export class Inquiry {
   archive: FoundArchive
   readonly #startup: ConnectedStartup
+  readonly #extras: InquiryExtras
   readonly #local: Pick<StartFacts, 'disk' | 'lostIds' | 'recovery'>
   readonly #intervalMs: number
   readonly #onResponse: ((facts: StartFacts) => void) | undefined
@@ -38,6 +48,7 @@ export class Inquiry {
 
   constructor(
     startup: ConnectedStartup,
+    extras: InquiryExtras,
     disk: DiskFacts,
     lostIds: readonly bigint[],
     intervalMs: number,
@@ -45,6 +56,7 @@ export class Inquiry {
   ) {
     this.#onResponse = onResponse
     this.#startup = startup
+    this.#extras = extras
     this.#local = { disk, lostIds, recovery: startup.recovery?.record }
     this.#intervalMs = intervalMs
     this.#startMs = startup.environment.clock.nowMs()
@@ -86,7 +98,7 @@ export class Inquiry {
     const { backupTarget } = this.#startup
     if (backupTarget === undefined) return
     const read = ++this.#archiveReads
-    const found = await readArchive(this.#startup, backupTarget, this.#reading)
+    const found = await this.#extras.readArchive(this.#startup, backupTarget, this.#reading)
     if (read < this.#archiveRead) return
     this.#archiveRead = read
     this.archive = found

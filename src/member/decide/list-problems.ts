@@ -1,5 +1,6 @@
-import { type ArchivedMember, isAt } from '../../archive/format/index.js'
+import type { ArchivedMember } from '../../archive/format/index.js'
 import { majorityOf } from '../../base/majority.js'
+import { isAt } from '../../base/network/peer-address.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ArchiveFacts, PeerFacts, StartFacts } from './facts.js'

@@ -1,9 +1,10 @@
 // Restores and migrations. One member, the loader, loads the data and the others join it, so no two copies have to agree.
 
-import { type Abandonment, isAt, newFlagsOf, newUrlOf } from '../../archive/format/index.js'
+import { type Abandonment, newFlagsOf, newUrlOf } from '../../archive/format/index.js'
 import { isS3Url } from '../../archive/target/index.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { majorityOf } from '../../base/majority.js'
+import { isAt } from '../../base/network/peer-address.js'
 import { hintFor } from '../../domain/problems/kinds.js'
 import { rejoinSteps } from '../../domain/problems/recovery-steps.js'
 import { SeedOffer } from '../../wire/index.js'

@@ -1,6 +1,6 @@
-// The first start after `metastore recover`, once ../recover/resume.ts has let it proceed.
+// The first start after `metastore recover`, once ../../extras/recovery/recover/resume.ts has let it proceed.
 
-import { isAt } from '../../archive/format/index.js'
+import { isAt } from '../../base/network/peer-address.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import { isUnstartedSeed, type JoinRecord } from '../data-directory/recovery-record.js'
 import { RecoveryChanged, recoverAgainError } from '../errors.js'

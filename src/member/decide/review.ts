@@ -6,7 +6,7 @@ import { OutdatedStart } from '../errors.js'
 import type { PeerHost } from '../peers/peer-host.js'
 import type { IdentifiedStartup } from '../startup.js'
 import { peersWithData, selfAt } from './find-members.js'
-import { Inquiry } from './inquiry.js'
+import { Inquiry, type InquiryExtras } from './inquiry.js'
 import { planStart } from './plan-start.js'
 import { readDisk, readDiskState } from './read-disk.js'
 import { awaitResponses } from './start-plan.js'
@@ -15,9 +15,13 @@ import { awaitResponses } from './start-plan.js'
  * A directory holds nothing until the identity gate admits it, and the peers may have been unreachable
  * when it was created. Until then, the planner therefore keeps deciding as for an empty member.
  */
-export function reviewWhileEmpty(startup: IdentifiedStartup, peers: PeerHost): void {
+export function reviewWhileEmpty(
+  startup: IdentifiedStartup,
+  peers: PeerHost,
+  extras: InquiryExtras,
+): void {
   const closing = new CancelSource()
-  const done = review(startup, peers, closing).catch(startup.fatalErrors.report)
+  const done = review(startup, peers, extras, closing).catch(startup.fatalErrors.report)
   startup.cleanup.defer(() => {
     closing.abort(undefined)
     return done
@@ -27,6 +31,7 @@ export function reviewWhileEmpty(startup: IdentifiedStartup, peers: PeerHost): v
 async function review(
   startup: IdentifiedStartup,
   peers: PeerHost,
+  extras: InquiryExtras,
   closing: CancelSource,
 ): Promise<void> {
   const { configuration, environment, markers, identity, start } = startup
@@ -43,7 +48,7 @@ async function review(
       initialClusterProblem: undefined,
       initialClusterState: 'new' as const,
     }
-    const inquiry = new Inquiry({ ...startup, configuration: flags }, disk, [], intervalMs)
+    const inquiry = new Inquiry({ ...startup, configuration: flags }, extras, disk, [], intervalMs)
     closing.addEventListener('abort', inquiry.close)
     let hasMetCluster = start.kind === 'join' || start.kind === 'replace'
     for (; isOpen(); await inquiry.next()) {

@@ -2,23 +2,24 @@ import { ActivityLog } from '../../api/grpc/index.js'
 import type { Problem } from '../../domain/problems/kinds.js'
 import type { ProblemSource } from '../../domain/problems/problem-sources.js'
 import type { ReplicatedStore } from '../../store/index.js'
+import type { RecoverySources, Topics } from '../../topics/controller/index.js'
 import { readIdentities } from '../admission/identities-file.js'
 import { DataCopies } from '../data-directory/data-copies.js'
 import type { DataDirectory } from '../data-directory/data-directory.js'
 import { etcdGuardProblem } from '../data-directory/etcd-guard.js'
+import type { InquiryExtras } from '../decide/inquiry.js'
 import { listProblems } from '../decide/list-problems.js'
 import { directoryOf } from '../decide/read-disk.js'
 import { reviewWhileEmpty } from '../decide/review.js'
 import { removedError } from '../errors.js'
-import { Fence } from '../fence/fence.js'
 import { openSpace } from '../install/open-space.js'
 import { migrateData } from '../migrations/index.js'
 import { LostWrites } from '../peers/lost-writes.js'
+import type { PeerExtras } from '../peers/peer-extras.js'
 import { PeerHost } from '../peers/peer-host.js'
 import { PeerRejections } from '../peers/peer-rejections.js'
 import { diskProblems, storeProblems, syncProblems } from '../report/local-problems.js'
-import { ProcessStatuses } from '../report/process-statuses.js'
-import { RecoveryProgress } from '../report/recovery-progress.js'
+import { ProcessStatuses, type ProcessStatusesOptions } from '../report/process-statuses.js'
 import { tlsProblems } from '../report/tls-status.js'
 import type { IdentifiedStartup, Startup } from '../startup.js'
 import { startsEmpty } from '../startup.js'
@@ -29,11 +30,45 @@ import { type MemberStoreOptions, openMemberStore } from './open-store.js'
 export interface OpenedData extends MemberStoreOptions {
   readonly store: ReplicatedStore
   readonly statuses: ProcessStatuses
-  readonly fence: Fence
+  readonly extras: AttachedExtras
+}
+
+export interface OpenExtras extends InquiryExtras, PeerExtras {
+  /** Called once the peers are connected, before the store opens. */
+  readonly attach: (
+    startup: IdentifiedStartup,
+    peers: PeerHost,
+    rejections: PeerRejections,
+  ) => AttachedExtras
+}
+
+/** The extras of one attempt to start. Their methods are called in this order. */
+export interface AttachedExtras extends Pick<MemberStoreOptions, 'appliedLogBytes'> {
+  storeOpened(store: ReplicatedStore): ProcessStatusesOptions['progress']
+  /**
+   * Nothing is served before this resolves.
+   * @throws MetastoreError `member-removed` if a recovery has replaced the member
+   */
+  admit(data: OpenedData): Promise<void>
+  serve(data: OpenedData): ServingExtras
+}
+
+export interface ServingExtras {
+  /** Where partitions find their records after a recovery. */
+  partitionSources(): RecoverySources
+  /** Called if the log is applied before clients can write. Never rejects. */
+  onCaughtUp(): Promise<void>
+  /** Called once the member listens for clients. */
+  start(topics: Topics, caughtUp: Promise<void>): Promise<void>
+  /** Called once the clients are drained. Idempotent. */
+  close(): Promise<void>
 }
 
 /** Opens the member's peer connections and store. */
-export async function openData(startup: IdentifiedStartup): Promise<OpenedData> {
+export async function openData(
+  startup: IdentifiedStartup,
+  extras: OpenExtras,
+): Promise<OpenedData> {
   const { configuration, environment, cleanup, start, identity, directory, problems } = startup
   const { clock, disk, tuning } = environment
   if (directory !== undefined && !startsEmpty(start.kind)) await migrate(startup, directory)
@@ -44,13 +79,14 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   const location = disk.logStorage ?? directory?.storage
   const identities = location && (await readIdentities(location))
   const rejections = new PeerRejections(startup)
-  const peers = await PeerHost.open({ ...startup, identities, rejections })
+  const peers = await PeerHost.open({ ...startup, identities, rejections, extras })
   cleanup.defer(() => peers.close())
   if (startup.confirmSeed !== undefined) {
     await startup.confirmSeed(peers.listen)
     await startup.recovery?.updateSeed(() => ({ stage: 'forcing' }))
   }
-  const fence = new Fence(startup, peers, rejections)
+  const attached = extras.attach(startup, peers, rejections)
+  const { appliedLogBytes } = attached
   problems.register(() => peers.problems)
   problems.register(() => tlsProblems(startup, peers.members))
   const lostWrites = await LostWrites.open(startup, peers)
@@ -65,7 +101,15 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
     space: log,
     ...tuning?.storage,
   }
-  const storeOptions = { ...startup, storage, space, peers, lostWrites, rejections }
+  const storeOptions = {
+    ...startup,
+    storage,
+    space,
+    peers,
+    lostWrites,
+    rejections,
+    appliedLogBytes,
+  }
   const isNewCluster = start.kind === 'create' && identity.initialMembers.length === 1
   const store = await openMemberStore({
     ...storeOptions,
@@ -84,13 +128,12 @@ export async function openData(startup: IdentifiedStartup): Promise<OpenedData> 
   await directory?.minVersion.settled()
   const activity = new ActivityLog(clock)
   cleanup.defer(async () => activity.close())
-  const progress = new RecoveryProgress(startup, store, peers)
-  problems.register(() => progress.problems)
+  const progress = attached.storeOpened(store)
   const statuses = new ProcessStatuses({ ...storeOptions, store, activity, progress })
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
-  reviewWhileEmpty(startup, peers)
-  return { ...storeOptions, store, statuses, fence }
+  reviewWhileEmpty(startup, peers, extras)
+  return { ...storeOptions, store, statuses, extras: attached }
 }
 
 /** Plans again only when the members have changed, because that is costly. */

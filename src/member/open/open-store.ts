@@ -1,4 +1,3 @@
-import { appliedLogBytes } from '../../archive/writer/index.js'
 import { MemoryBudget } from '../../base/budgets/memory-budget.js'
 import { configurationError, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -35,6 +34,8 @@ export interface MemberStoreOptions extends IdentifiedStartup {
   readonly peers: PeerHost
   readonly lostWrites: LostWrites
   readonly rejections: PeerRejections
+  /** The memory for applied entries that a backup has yet to copy. Undefined keeps none. */
+  readonly appliedLogBytes: number | undefined
 }
 
 /** Opens the engine, the log and the store. Closing the store closes all three. */
@@ -87,8 +88,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     jsonWebTokens,
     staticMembers: identity.initialMembers,
     hasOpenPeerPort: hasOpenPeerPort(configuration),
-    appliedLogBytes:
-      configuration.backups?.continuous && (tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
+    appliedLogBytes: options.appliedLogBytes,
     forceNewCluster:
       (configuration.forceNewCluster || isSeeding) &&
       mayBeForced(options.start.kind) &&

@@ -1,5 +1,4 @@
 import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
-import { decodeOffer, type Offer } from '../../archive/format/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import { asProgram } from '../../base/caller.js'
 import { toHexId } from '../../base/ids.js'
@@ -15,7 +14,6 @@ import { type Identities, newIdentities } from '../admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from '../admission/identities-file.js'
 import { awaitedConfirmation, IdentityGate } from '../admission/identity-gate.js'
 import type { OwnDirectory } from '../admission/own-directory.js'
-import { machineOf, offerOf } from '../ancestry/offers.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerConnections } from '../environment.js'
 import type { IdentifiedStartup } from '../startup.js'
@@ -26,10 +24,9 @@ import {
   openPeers,
   quorumNeedsOldLinks,
 } from './peer-connections.js'
-import { describeHistory, describeLineages } from './peer-history.js'
+import type { PeerExtras } from './peer-extras.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
-import { describeSeed, describeWaiting, readmit } from './recovered-peers.js'
 
 /** Group for process-level requests. The store's group uses the cluster ID. */
 export const processGroupId = 0n
@@ -40,6 +37,7 @@ export interface PeerHostOptions extends IdentifiedStartup {
   /** Undefined if none are stored. */
   readonly identities: Identities | undefined
   readonly rejections: PeerRejections
+  readonly extras: PeerExtras
 }
 
 /** Manages peer listeners and outgoing peer connections. */
@@ -47,8 +45,8 @@ export class PeerHost {
   readonly requests: PeerRequests
   /** Whether the latest start decision was to create a cluster. */
   mayCreate: boolean
-  /** Receives the offer of a member that a recovery has left behind. */
-  onReport: ((offer: Offer) => Promise<void>) | undefined
+  /** Receives the encoded offer of a member that a recovery has left behind. */
+  onReport: ((offer: string) => Promise<void>) | undefined
   /** Called when a peer reports that this member has writes that the leader lacks. */
   onWritesLost: (() => void) | undefined
   readonly #identityGate: IdentityGate
@@ -157,44 +155,26 @@ export class PeerHost {
   }
 
   async #describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
-    const record = this.#options.recovery?.record
-    const recovery = record?.kind === 'seed' ? describeSeed(record) : undefined
+    const { extras } = this.#options
     const isListed = this.recordedMembers.some(({ id }) => id === this.#options.identity.memberId)
-    if (
-      recovery?.isPending ||
-      (record?.kind === 'join' && !isListed && request.wantsRecoveryOffer)
-    ) {
-      const offer = offerOf(
-        machineOf(this.#options.configuration),
-        record,
-        record?.own?.history,
-        true,
-      )
-      return describeWaiting(request, record, offer)
-    }
+    const waiting = extras.describeWaiting(this.#options, request, isListed)
+    if (waiting !== undefined) return waiting
     if (request.wantsSeedOffer && this.directory.isEmpty) {
       return PeerCluster.create({ clusterId: this.#options.identity.clusterId, isEmpty: true })
     }
     // An empty directory looks like any other until it has been opened.
     if (!this.directory.isOpen) return undefined
-    const reported = request.strandedOffer && decodeOffer(request.strandedOffer)
-    if (reported) await this.onReport?.(reported)
+    if (request.strandedOffer) await this.onReport?.(request.strandedOffer)
     const cluster = await this.#members.describe(request, (id) => this.requests.hasRun(id))
-    const { history: store, recorded } = this.#members
-    const history =
-      store &&
-      describeHistory(store, this.#options.identity, recorded, (id) => this.isConnected(id))
-    const lineages =
-      request.wantsLineages && store?.gate.isOpen ? await describeLineages(store) : undefined
-    return (
-      cluster && {
-        ...cluster,
-        lineages,
-        history,
-        recovery,
-        restoredRevision: this.directory.standing.restoredRevision,
-      }
-    )
+    const { history: store } = this.#members
+    if (cluster === undefined || store === undefined) return undefined
+    const members = this.recordedMembers.map(({ id, isLearner }) => ({
+      memberId: id,
+      isLearner,
+      isConnected: this.isConnected(id),
+    }))
+    const data = await extras.describeData(this.#options, request, store, members)
+    return { ...cluster, ...data, restoredRevision: this.directory.standing.restoredRevision }
   }
 
   get directory(): OwnDirectory {
@@ -365,7 +345,8 @@ class KnownMembers {
     if (replaces === '')
       return this.all.find((member) => haveSameUrls(member.peerUrls, peerUrls))?.id
     const isListed = members.some((each) => each.name === replaces && each.replaces === undefined)
-    if (mayBeRemoved && !isListed) return readmit(this.#options, store, request)
+    if (mayBeRemoved && !isListed)
+      return this.#options.extras.readmit(this.#options, store, request)
     // The leader checks too, but it may be an earlier release or have other TLS settings.
     if (hasOpenPeerPort(this.#options.configuration))
       await store.checkAnonymousReplacement(replaces, peerUrls)

@@ -24,9 +24,9 @@ import {
   type GetClusterStatusResponse,
   MemberStatus,
 } from '../../wire/index.js'
+import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerHost } from '../peers/peer-host.js'
 import type { ConnectedStartup } from '../startup.js'
-import type { RecoveryProgress } from './recovery-progress.js'
 import { certificateStatuses } from './tls-status.js'
 
 export const versions = { api: etcdApiVersion, storage: etcdStorageVersion }
@@ -41,7 +41,8 @@ export interface ProcessStatusesOptions
   readonly peers: PeerHost
   readonly store: ReplicatedStore
   readonly activity: ActivityLog
-  readonly progress: RecoveryProgress
+  /** Has the former members that a recovery still waits for. */
+  readonly progress: { readonly awaited: readonly ClusterMember[] }
 }
 
 /**

@@ -1,18 +1,17 @@
 import { messageOf } from '../../base/errors/errors.js'
 import { isError } from '../../base/runtime/realm.js'
-import { Topics } from '../../topics/controller/index.js'
+import { type RecoverySources, Topics } from '../../topics/controller/index.js'
 import type { PartitionGroups } from '../../topics/partitions/index.js'
 import { AlarmType } from '../../wire/index.js'
 import type { OpenedData } from '../open/open-data.js'
 import { heldProblems, partitionProblems } from '../report/local-problems.js'
 import { startsEmpty } from '../startup.js'
-import { recoverySourcesOf } from './recovery-sources.js'
 
 /** Election timeouts without a heartbeat before a broker is considered offline. */
 const brokerElectionTimeouts = 5
 
 /** Opens a member's topics. Partition data is stored next to the store's log. */
-export function openTopics(data: OpenedData): Topics {
+export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
   const { clock, disk, logger } = data.environment
   const { store, peers, storage, work } = data
   const timeoutMs = brokerElectionTimeouts * data.configuration.electionTimeoutMs
@@ -26,7 +25,7 @@ export function openTopics(data: OpenedData): Topics {
   return new Topics({
     store,
     network: peers,
-    sources: recoverySourcesOf(data),
+    sources,
     clock,
     logger,
     counts: work.topics,

@@ -2,12 +2,11 @@ import { auditedSetup, auditStep } from '../../api/grpc/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import { gateStep, type ProgramStore, type SetupStore, wrapStore } from '../../store/index.js'
 import type { Topics } from '../../topics/controller/index.js'
-import type { Backups } from '../backup/backups.js'
 import { clusterWaitOf } from '../cluster-wait.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { ClientListener } from '../environment.js'
-import type { OpenedData } from '../open/open-data.js'
+import type { OpenedData, ServingExtras } from '../open/open-data.js'
 import { spaceHint } from '../report/cluster-log.js'
 import { reportIfSlow } from '../start-waits.js'
 import { observePeers, openPortsWhenServing } from './hold-ports.js'
@@ -31,14 +30,14 @@ interface Listening {
  */
 export async function serveClients(
   data: OpenedData,
-  backups: Backups | undefined,
+  extras: ServingExtras,
 ): Promise<Listening & { readonly caughtUp: Promise<void> }> {
   const { logger, prepare } = data.environment
   const { configuration, store, identity, clientPorts } = data
   const { initialAuth, waitClusterReadyTimeoutMs } = configuration
   const { gate } = store
   const waitFor = (timeoutMs?: number) => clusterWaitOf(data, timeoutMs)
-  const listenOnce = lazy(() => listen(data, backups))
+  const listenOnce = lazy(() => listen(data, extras))
   gate.awaitData(data.peers.directory.standing)
   observePeers(data)
   let isNew: boolean | undefined
@@ -71,7 +70,7 @@ export async function serveClients(
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilDone(caughtUp)
-  if (isReady) await backups?.ahead?.warnIfForced()
+  if (isReady) await extras.onCaughtUp()
   const isJoining = identity.initialMembers.every(({ id }) => id !== identity.memberId)
   const prepared = prepare?.(setupStoreOf(data), isJoining ? caughtUp : Promise.resolve())
   if (prepared) await reportIfSlow(data.environment, awaitedQuorum, prepared)
@@ -102,13 +101,13 @@ export async function serveClients(
   return { host, topics, caughtUp }
 }
 
-async function listen(data: OpenedData, backups: Backups | undefined): Promise<Listening> {
+async function listen(data: OpenedData, extras: ServingExtras): Promise<Listening> {
   const { network, logger } = data.environment
   const { configuration, cleanup, store, tls, work, statuses, clientPorts } = data
-  const topics = openTopics(data)
+  const topics = openTopics(data, extras.partitionSources())
   cleanup.defer(() => topics.close())
   // Runs after the clients are drained, so that their last writes are backed up.
-  cleanup.defer(async () => backups?.close())
+  cleanup.defer(() => extras.close())
   const host = await clientPorts.listen((isSuspended) =>
     network.listenForClients({
       isSuspended,

@@ -2,7 +2,7 @@ import { constants } from 'node:os'
 import { expect, test } from 'vitest'
 import { classifyIoError, readFailure } from '../../../src/base/disk/io-errors.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { nameFile } from '../../../src/member/install/restore/restore.js'
+import { nameFile } from '../../../src/extras/backup/restore/restore.js'
 import { writeFailure } from '../../../src/store/engine/level/batch-writer.js'
 
 const failure = (code: string, message = code) => Object.assign(new Error(message), { code })

@@ -8,7 +8,7 @@ import {
   type LogRotation,
   readLogRotation,
 } from '../../../src/member/configuration/log-rotation.js'
-import { LogRotator } from '../../../src/member/system/logs/log-file.js'
+import { LogRotator } from '../../../src/system/logs/log-file.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 const defaults: LogRotation = {

@@ -7,7 +7,7 @@ import { DataDirectory } from '../../../src/member/data-directory/data-directory
 import { install } from '../../../src/member/data-directory/install.js'
 import type { DirectoryLocation } from '../../../src/member/data-directory/location.js'
 import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
-import { systemDisk } from '../../../src/member/system/disk.js'
+import { systemDisk } from '../../../src/system/disk.js'
 import { createMetastore } from '../../support/embedded-server.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'

@@ -6,7 +6,7 @@ import { DataDirectory } from '../../../src/member/data-directory/data-directory
 import { install } from '../../../src/member/data-directory/install.js'
 import type { MemberIdentity } from '../../../src/member/data-directory/member-identity.js'
 import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
-import { systemDisk } from '../../../src/member/system/disk.js'
+import { systemDisk } from '../../../src/system/disk.js'
 import { entryPoint } from '../../support/member-process.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'

@@ -8,8 +8,8 @@ import { Worker } from 'node:worker_threads'
 import { ClassicLevel } from 'classic-level'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { Metastore } from '../../../src/index.js'
-import { DirectoryLock } from '../../../src/member/system/directory-lock.js'
-import { type FileLocker, lockFile } from '../../../src/member/system/file-lock.js'
+import { DirectoryLock } from '../../../src/system/directory-lock.js'
+import { type FileLocker, lockFile } from '../../../src/system/file-lock.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 const builtEntry = fileURLToPath(new URL('../../../dist/index.js', import.meta.url))

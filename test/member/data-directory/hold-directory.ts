@@ -1,5 +1,5 @@
 import { install } from '../../../src/member/data-directory/install.js'
-import { systemDisk } from '../../../src/member/system/disk.js'
+import { systemDisk } from '../../../src/system/disk.js'
 
 /** Creates the given data directory, reports that it has, and keeps running. */
 const [dataDirectory = ''] = process.argv.slice(2)

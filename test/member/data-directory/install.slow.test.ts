@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
 import { installData } from '../../../src/member/data-directory/install.js'
 import { inspectDisk } from '../../../src/member/decide/inspect-disk.js'
-import { systemDisk } from '../../../src/member/system/disk.js'
+import { systemDisk } from '../../../src/system/disk.js'
 import { filesIn } from '../../storage/file-kinds.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { DataDirectory } from '../../../src/member/data-directory/data-directory.js'
-import { systemDisk } from '../../../src/member/system/disk.js'
+import { systemDisk } from '../../../src/system/disk.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 

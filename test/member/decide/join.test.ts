@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { Member } from '../../../src/member/member.js'
-import { system } from '../../../src/member/system/index.js'
+import { system } from '../../../src/system/index.js'
 import { configurationOf } from '../../sim/world/machine.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { recordingLogger } from '../../support/recording-logger.js'

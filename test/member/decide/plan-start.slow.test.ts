@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { isAt } from '../../../src/archive/format/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { isAt } from '../../../src/base/network/peer-address.js'
 import { identityFromFlags } from '../../../src/member/decide/facts.js'
 import {
   findSelf,

@@ -5,7 +5,7 @@ import {
   readImportRecord,
   writeImportRecords,
 } from '../../../src/member/data-directory/import-record.js'
-import { systemDisk as disk } from '../../../src/member/system/disk.js'
+import { systemDisk as disk } from '../../../src/system/disk.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 
 /** As written by 0.3.0. */

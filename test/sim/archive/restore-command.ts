@@ -1,5 +1,5 @@
-import { defaultRaise } from '../../../src/member/install/restore/restore.js'
-import { restoreFromArchive } from '../../../src/member/install/restore/restore-archive.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
+import { restoreFromArchive } from '../../../src/extras/backup/restore/restore-archive.js'
 import { bucketUrl } from '../world/bucket.js'
 import { configurationOf, type SimulatedMachine } from '../world/machine.js'
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
+import { RecoveryCheck } from '../../../src/extras/backup/recovery-check.js'
 import { OwnDirectory } from '../../../src/member/admission/own-directory.js'
-import { RecoveryCheck } from '../../../src/member/backup/recovery-check.js'
 import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { Readiness } from '../../../src/topics/controller/health/readiness.js'
 import { fullyArchived, recoveryProblems } from './archived.js'

@@ -1,4 +1,4 @@
-import { defaultRaise } from '../../../src/member/install/restore/restore.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
 import { bytes } from '../../support/requests.js'
 import { Violation } from '../check/violation.js'
 import type { ClientPort } from '../world/client-port.js'

@@ -4,7 +4,7 @@ import {
   type Recovery,
   type RecoveryRequest,
   recover,
-} from '../../../src/member/recover/recover.js'
+} from '../../../src/extras/recovery/recover/recover.js'
 import { Violation } from '../check/violation.js'
 import { configurationOf, dataDirectory } from '../world/machine.js'
 import { readArchived } from './archived.js'

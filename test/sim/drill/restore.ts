@@ -1,5 +1,5 @@
-import { defaultRaise } from '../../../src/member/install/restore/restore.js'
-import { restoreFromFile } from '../../../src/member/install/restore/restore-file.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
+import { restoreFromFile } from '../../../src/extras/backup/restore/restore-file.js'
 import { recordsPathOf } from '../../../src/topics/backup/index.js'
 import { runRestore } from '../archive/restore-command.js'
 import { Violation } from '../check/violation.js'

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { type RecoveryRequest, recover } from '../../../src/member/recover/recover.js'
+import { type RecoveryRequest, recover } from '../../../src/extras/recovery/recover/recover.js'
 import {
   AppendRequest,
   CreateTopicRequest,

@@ -1,6 +1,6 @@
 // Rule 7: a recovery opens no door unannounced. Here, access only ever narrows, unless a recovery undoes that.
 
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { UserAddOptions } from '../../../src/wire/index.js'
 import type { DiskRecord, Group, Ledger } from './ledger.js'
 import type { CommandResult, Site } from './site.js'

@@ -1,6 +1,6 @@
 // All that the oracle knows: what clients were told, what each disk held, and what the operator agreed to.
 
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import type { CommandResult, Site } from './site.js'
 
 /** The life of one cluster, from a start on empty disks or a recovery. */

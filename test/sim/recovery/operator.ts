@@ -1,4 +1,4 @@
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
 import { peerUrlOf } from '../world/machine.js'
 import type { Oracle } from './oracle.js'

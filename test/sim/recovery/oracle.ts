@@ -1,4 +1,4 @@
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { writtenRange } from './backup.js'
 import { type Group, Ledger } from './ledger.js'
 import { RecordOracle } from './records.js'

@@ -1,7 +1,7 @@
-// The rules of src/member/recover/README.md, in terms of keys. None compares log positions or ancestry.
+// The rules of src/extras/recovery/README.md, in terms of keys. None compares log positions or ancestry.
 
 import { hasCode, MetastoreError } from '../../../src/base/errors/errors.js'
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { expectAccess, opensNoDoor } from './access.js'
 import { writtenRange } from './backup.js'
 import type { Group, Ledger } from './ledger.js'

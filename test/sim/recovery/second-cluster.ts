@@ -1,7 +1,7 @@
 // A second cluster, with other keys, that is recovered from production's backup. It checks rules 8 and 10.
 
 import { generateBackupKey } from '../../../src/archive/target/index.js'
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
 import type { Oracle } from './oracle.js'

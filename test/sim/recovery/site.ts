@@ -3,7 +3,7 @@ import {
   type Recovery,
   type RecoveryRequest,
   recover,
-} from '../../../src/member/recover/recover.js'
+} from '../../../src/extras/recovery/recover/recover.js'
 import type { PartitionGroups } from '../../../src/topics/partitions/index.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'

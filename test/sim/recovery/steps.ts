@@ -1,6 +1,6 @@
 // Everything that can happen. Each step must be possible in any state, so that a list can shrink.
 
-import type { RecoveryRequest } from '../../../src/member/recover/recover.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
 import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'

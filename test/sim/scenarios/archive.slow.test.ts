@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { decodeRun, encodeRun, readCatalogue } from '../../../src/archive/format/index.js'
-import { restoreDataDirectory } from '../../../src/member/install/restore/restore.js'
+import { restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
 import { restore } from '../archive/restore.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl, readerOf } from '../world/bucket.js'

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { describeArchive } from '../../../src/domain/problems/archive-summary.js'
 import { archiveOf } from '../../../src/domain/problems/backups.js'
-import { recover } from '../../../src/member/recover/recover.js'
+import { recover } from '../../../src/extras/recovery/recover/recover.js'
 import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type RecoveryRequest, recover } from '../../../src/member/recover/recover.js'
+import { type RecoveryRequest, recover } from '../../../src/extras/recovery/recover/recover.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { recoveryTerm } from '../../../src/consensus/driver/index.js'
-import { restoreDataDirectory } from '../../../src/member/install/restore/restore.js'
+import { restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
 import { put } from './requests.js'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { currentKey } from '../../../src/archive/format/index.js'
 import { toHexId } from '../../../src/base/ids.js'
-import { defaultRaise, restoreDataDirectory } from '../../../src/member/install/restore/restore.js'
+import { defaultRaise, restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
 import { runRestore } from '../archive/restore-command.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { silentLogger } from '../../../src/base/logging/logger.js'
-import { systemDisk } from '../../../src/member/system/disk.js'
+import { systemDisk } from '../../../src/system/disk.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { simulatedEnvironment } from './environment.js'

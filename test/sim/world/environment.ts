@@ -1,22 +1,11 @@
 import { asArchive, isS3Url, openTarget } from '../../../src/archive/target/index.js'
 import type { Logger } from '../../../src/base/logging/logger.js'
 import type { Random } from '../../../src/base/random.js'
+import { extras, preloadExtras } from '../../../src/extras/index.js'
 import type { MemberDisk } from '../../../src/member/data-directory/member-disk.js'
-import type {
-  MemberClock,
-  MemberEnvironment,
-  MemberNetwork,
-} from '../../../src/member/environment.js'
+import type { MemberClock, MemberNetwork } from '../../../src/member/environment.js'
 import { loadEtcdReaders } from '../../../src/member/etcd/load-readers.js'
-import { loadRestore } from '../../../src/member/install/import-etcd.js'
-import { restoreLatest } from '../../../src/member/install/restore/restore-latest.js'
-import {
-  readSavedCopies,
-  readSavedEnds,
-  readSetAsideDisks,
-  reportStrandedWrites,
-  resumeRecovery,
-} from '../../../src/member/recover/member-steps.js'
+import type { FullEnvironment } from '../../../src/member/extras.js'
 import { PeerClusterRequest } from '../../../src/wire/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import type { SimulatedBucket } from './bucket.js'
@@ -29,7 +18,7 @@ import type { SimulatedProcess } from './process.js'
 
 // Loading them on first use would take real time.
 await loadEtcdReaders()
-await loadRestore()
+await preloadExtras()
 
 /** The wall time at which every simulation starts. */
 export const startDateMs = Date.UTC(2030, 0, 1)
@@ -64,23 +53,16 @@ export function simulatedEnvironment(
   world: World,
   options: EnvironmentOptions,
 ): Pick<
-  MemberEnvironment,
-  'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget' | 'restoreArchive'
-> & { recoverySteps: object } {
+  FullEnvironment,
+  'clock' | 'disk' | 'network' | 'random' | 'logger' | 'openBackupTarget' | 'extras'
+> {
   return {
     clock: memberClock(world, options),
     disk: memberDisk(world, options),
     network: memberNetwork(world, options),
     random: world.random,
     logger: options.logger,
-    restoreArchive: restoreLatest,
-    recoverySteps: {
-      readSavedCopies,
-      readSavedEnds,
-      readSetAsideDisks,
-      reportStrandedWrites,
-      resumeRecovery,
-    },
+    extras,
     openBackupTarget: async (location, directory) => {
       const other = world.otherBuckets?.get(location)
       const bucket = other ?? world.bucket

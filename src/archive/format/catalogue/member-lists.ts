@@ -36,15 +36,6 @@ const listSchema = v.object({
   ),
 })
 
-/** Ignores the scheme, which changes when TLS is enabled. */
-export function isAt(
-  { peerUrls }: Pick<ArchivedMember, 'peerUrls'>,
-  urls: readonly string[],
-): boolean {
-  const addressOf = (url: string) => url.replace(/^\w+:\/\//, '')
-  return peerUrls.some((url) => urls.map(addressOf).includes(addressOf(url)))
-}
-
 export function encodeMemberList(id: MemberListId, list: readonly ArchivedMember[]): ArchiveFile {
   const members = list.map((member) => ({ ...member, id: toHexId(member.id) }))
   return seal('archiveMembers', memberListKey(id), v.parse(listSchema, { members }))

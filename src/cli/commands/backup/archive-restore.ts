@@ -10,8 +10,8 @@ import {
   type RestoredArchive,
   recordsTimeWarnings,
   restoreFromArchive,
-} from '../../../member/install/restore/restore-archive.js'
-import { planWithin } from '../../../member/install/restore/restore-point.js'
+} from '../../../extras/backup/restore/restore-archive.js'
+import { planWithin } from '../../../extras/backup/restore/restore-point.js'
 import { recordsPathOf } from '../../../topics/backup/index.js'
 import { pointOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'

@@ -5,11 +5,15 @@ import { escapeControls, quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { silentLogger } from '../../../base/logging/logger.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
+import { hasUnusedRestore } from '../../../extras/recovery/recover/facts.js'
+import {
+  type Recovery,
+  type RecoveryRequest,
+  recover,
+} from '../../../extras/recovery/recover/recover.js'
 import { readConfigText, readConfiguration } from '../../../member/configuration/index.js'
-import { hasUnusedRestore } from '../../../member/recover/facts.js'
-import { type Recovery, type RecoveryRequest, recover } from '../../../member/recover/recover.js'
-import { chooseDefaultDirectory } from '../../../member/system/default-directory.js'
-import { system } from '../../../member/system/index.js'
+import { chooseDefaultDirectory } from '../../../system/default-directory.js'
+import { system } from '../../../system/index.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'

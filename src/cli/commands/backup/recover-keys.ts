@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path'
 import { isS3Url, parseS3Url, splitLocation } from '../../../archive/target/index.js'
+import type { RecoveryRequest } from '../../../extras/recovery/recover/recover.js'
 import type { BackupConfiguration } from '../../../member/configuration/index.js'
-import type { RecoveryRequest } from '../../../member/recover/recover.js'
 
 interface KeyFlags {
   readonly 'backup-key-file': string | undefined

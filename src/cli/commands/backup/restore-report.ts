@@ -1,5 +1,5 @@
+import type { Restored, RestoreOptions } from '../../../extras/backup/restore/restore.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
-import type { Restored, RestoreOptions } from '../../../member/install/restore/restore.js'
 import { counted, printLine, printProblem } from '../../output/printing.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import type { SnapshotReading } from './snapshot-objects.js'

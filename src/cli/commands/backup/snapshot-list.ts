@@ -7,7 +7,7 @@ import {
 import type { KeyUsage } from '../../../archive/target/index.js'
 import { escapeControls } from '../../../base/encoding/quoting.js'
 import { formatLocalTime } from '../../../base/time/point-in-time.js'
-import { checkStoredRecords } from '../../../member/install/stored-records.js'
+import { checkStoredRecords } from '../../../extras/backup/stored-records.js'
 import { counted, drained, formatTable, printLine, printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'

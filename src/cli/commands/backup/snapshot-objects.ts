@@ -19,7 +19,7 @@ import {
 } from '../../../base/disk/file-system.js'
 import { systemCodeOf } from '../../../base/disk/io-errors.js'
 import { configurationError, MetastoreError, messageOf } from '../../../base/errors/errors.js'
-import { nameFile, withSnapshot } from '../../../member/install/restore/restore.js'
+import { nameFile, withSnapshot } from '../../../extras/backup/restore/restore.js'
 import {
   isRecordsFile,
   recordsPathOf,

@@ -1,14 +1,14 @@
 import { isS3Url } from '../../../archive/target/index.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
+import { checkedTarget, defaultRaise } from '../../../extras/backup/restore/restore.js'
+import { restoreFromFile } from '../../../extras/backup/restore/restore-file.js'
 import {
   checkInitialCluster,
   readConfigText,
   readConfiguration,
 } from '../../../member/configuration/index.js'
-import { checkedTarget, defaultRaise } from '../../../member/install/restore/restore.js'
-import { restoreFromFile } from '../../../member/install/restore/restore-file.js'
-import { system } from '../../../member/system/index.js'
+import { system } from '../../../system/index.js'
 import { recordsPathOf } from '../../../topics/backup/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { counted, printProblem } from '../../output/printing.js'

@@ -1,0 +1,184 @@
+import { clusterStatus } from '../../api/grpc/index.js'
+import type { BackupReport } from '../../api/http/index.js'
+import { compressInThreadPool, decodeAncestry, maxRunSegments } from '../../archive/format/index.js'
+import type { Target } from '../../archive/target/index.js'
+import { ContinuousBackup } from '../../archive/writer/index.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import { program } from '../../base/caller.js'
+import { type Problem, problem } from '../../domain/problems/kinds.js'
+import type { BackupConfiguration } from '../../member/configuration/index.js'
+import type { OpenedData } from '../../member/open/open-data.js'
+import type { Topics } from '../../topics/controller/index.js'
+import { AbandonedMarks } from './abandoned-marks.js'
+import { BackupAhead } from './backup-ahead.js'
+import { keepTimelineCurrent, type Recoveries } from './current-timeline.js'
+import { KeyCheck } from './key-check.js'
+import { RecoveryCheck } from './recovery-check.js'
+import { ScheduledBackups } from './scheduled-backups.js'
+import { checkStoredRecords } from './stored-records.js'
+
+/** A gap cannot be repaired, so it is reported only for long enough to be noticed. */
+const gapReportMs = 3_600_000
+
+/** A member's scheduled and continuous backups. Its peers count on it from its creation. */
+export class Backups {
+  /** Undefined without continuous backup. */
+  readonly ahead: BackupAhead | undefined
+  readonly #data: OpenedData
+  readonly #configuration: BackupConfiguration
+  readonly #target: Target
+  readonly #recoveries: Recoveries
+  readonly #continuous: ContinuousBackup | undefined
+  readonly #recovery: RecoveryCheck | undefined
+  readonly #marks: AbandonedMarks | undefined
+  readonly #key: KeyCheck
+  readonly #closing = new AbortController()
+  #topics: Topics | undefined
+  #scheduled: ScheduledBackups | undefined
+  #gapFoundMs = Number.NEGATIVE_INFINITY
+
+  constructor(
+    data: OpenedData,
+    configuration: BackupConfiguration,
+    target: Target,
+    recoveries: Recoveries,
+  ) {
+    this.#data = data
+    this.#configuration = configuration
+    this.#target = target
+    this.#recoveries = recoveries
+    this.#key = new KeyCheck(data, target)
+    const continuous = this.#openContinuous()
+    this.#continuous = continuous
+    this.ahead = continuous && new BackupAhead(data, target, this.#closing.signal)
+    data.statuses.registerBackups(() => this.#report())
+    const log = data.store.appliedLog
+    this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
+    this.#marks = continuous && log && new AbandonedMarks(data, target, continuous, log)
+    data.problems.register(() => this.#problems())
+  }
+
+  start(topics: Topics): void {
+    const { store, peers } = this.#data
+    const { clock, logger } = this.#data.environment
+    this.#topics = topics
+    this.#scheduled = new ScheduledBackups({
+      configuration: this.#configuration,
+      store,
+      topics,
+      logger,
+      target: this.#target,
+      owner: peers.directory,
+      archive: this.#continuous,
+      clock,
+      dateMs: clock.dateMs,
+      clusterStatus: this.#clusterStatus,
+      onGap: this.#onGap,
+      onFailure: (error) => this.#key.onFailure(error),
+    })
+    this.#key.start(this.#closing.signal)
+    if (this.#continuous === undefined) return
+    this.#continuous.start()
+    topics.archive = this.#continuous.records
+    // Closing does not wait for these, because a call to a hung file system cannot be canceled.
+    keepTimelineCurrent(
+      this.#data,
+      this.#target,
+      this.#continuous,
+      this.#recoveries,
+      this.#closing.signal,
+    )
+    this.ahead?.start()
+    this.#marks?.start(this.#closing.signal)
+    this.#recovery?.start(this.#closing.signal)
+  }
+
+  /** Idempotent. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#continuous?.close()
+    await this.#scheduled?.close()
+  }
+
+  #report(): BackupReport {
+    // Once this member is closing, peers take over instead of waiting for it.
+    const continuous = this.#closing.signal.aborted ? undefined : this.#continuous
+    return {
+      lastBackupMs: this.#scheduled?.lastBackupMs,
+      isFailing: this.#scheduled?.isBackupFailing,
+      isEncrypted:
+        this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
+      archive: continuous?.status(this.ahead?.correct),
+    }
+  }
+
+  readonly #clusterStatus = (signal: CancelSignal) => {
+    const { store, statuses, environment } = this.#data
+    return clusterStatus({ store, statuses, clock: environment.clock }, { signal, caller: program })
+  }
+
+  readonly #onGap = (): void => {
+    this.#gapFoundMs = this.#data.environment.clock.nowMs()
+  }
+
+  #problems(): Problem[] {
+    const key = this.#key.problems()
+    // Without the key, a rehearsal can only repeat that.
+    const restore = key.length > 0 ? key : (this.#recovery?.problems() ?? [])
+    return [...restore, ...this.#locationProblems(), ...this.#gapProblems()]
+  }
+
+  /** Does not quote the URL, which may contain credentials. */
+  #locationProblems(): Problem[] {
+    if (!this.#configuration.isUnsupportedUrl) return []
+    const { name } = this.#data.configuration
+    return [
+      problem(
+        'backup-local',
+        `member ${name} has an unsupported backup URL, and treats it as a local directory`,
+      ),
+    ]
+  }
+
+  #gapProblems(): Problem[] {
+    const { configuration, environment } = this.#data
+    if (environment.clock.nowMs() >= this.#gapFoundMs + gapReportMs) return []
+    const message = `member ${configuration.name} found that backup files are gone, or left a gap`
+    return [problem('backup-gap', message)]
+  }
+
+  #openContinuous(): ContinuousBackup | undefined {
+    const { configuration, store, identity, peers } = this.#data
+    const { clock, random, logger, tuning } = this.#data.environment
+    const { continuous, everyMs, includesRecords } = this.#configuration
+    if (continuous === undefined || store.appliedLog === undefined) return undefined
+    return new ContinuousBackup({
+      configuration: continuous,
+      everyMs,
+      includesRecords,
+      feed: () => this.#topics?.feed,
+      checkRecords: (name, signal) => checkStoredRecords(this.#target, name, signal),
+      target: this.#target,
+      log: store.appliedLog,
+      store,
+      clusterId: identity.clusterId,
+      directories: async () => peers.directory.backupOwners(),
+      restoredRevision: () => peers.directory.standing.restoredRevision,
+      isRecoveredBy: (id) => store.cluster.isRecoveredBy(id),
+      ancestry: () => decodeAncestry(store.recorded.ancestry),
+      memberName: configuration.name,
+      isForked: store.wasForced,
+      takeBase: async (signal) => this.#scheduled?.takeBase(signal),
+      memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
+      onGap: this.#onGap,
+      onFailure: (error) => this.#key.onFailure(error),
+      compress: tuning?.archive?.compress ?? compressInThreadPool,
+      runSegments: tuning?.archive?.runSegments ?? maxRunSegments,
+      merge: tuning?.archive?.merge,
+      clock,
+      dateMs: clock.dateMs,
+      random,
+      logger,
+    })
+  }
+}

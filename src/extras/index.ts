@@ -1,0 +1,80 @@
+import { appliedLogBytes } from '../archive/writer/index.js'
+import { lazy } from '../base/async/lazy.js'
+import type { MemberExtras } from '../member/extras.js'
+import type { OpenedData, ServingExtras } from '../member/open/open-data.js'
+import { Backups } from './backup/backups.js'
+import { backupOpener } from './backup/open-backup-target.js'
+import { readArchive } from './backup/read-archive.js'
+import { Fence } from './recovery/fence/fence.js'
+import { publishAsSeed, writerPublication } from './recovery/fence/publish-recovery.js'
+import { loadRecovery } from './recovery/recover/load-steps.js'
+import { describeData, describeIfWaiting, readmit } from './recovery/running/recovered-peers.js'
+import { RecoveryProgress } from './recovery/running/recovery-progress.js'
+import { recoverySourcesOf } from './recovery/running/recovery-sources.js'
+import { beginSeeding, concludeRecovery, finishSeeding } from './recovery/running/seed-cluster.js'
+
+const loadSnapshotRestore = lazy(() => import('./backup/restore/restore.js'))
+const loadArchiveRestore = lazy(() => import('./backup/restore/restore-latest.js'))
+
+/** Loads the modules that few starts need. A simulation calls this in advance, because its time would not wait for an import. */
+export async function preloadExtras(): Promise<void> {
+  await Promise.all([loadSnapshotRestore(), loadArchiveRestore(), loadRecovery()])
+}
+
+export const extras: MemberExtras = {
+  backupOpener,
+  readArchive,
+  resumeRecovery: async (...given) => (await loadRecovery()).resumeRecovery(...given),
+  restoreArchive: async (options) => (await loadArchiveRestore()).restoreLatest(options),
+  async restoreSnapshot(options) {
+    const { restoreDataDirectory } = await loadSnapshotRestore()
+    const onRestored = () => options.environment.signal?.throwIfAborted()
+    return restoreDataDirectory({ ...options, raisedBy: 0, onRestored })
+  },
+  describeWaiting: describeIfWaiting,
+  describeData,
+  readmit,
+  attach(startup, peers, rejections) {
+    const { configuration, environment, problems } = startup
+    const fence = new Fence(startup, peers, rejections)
+    return {
+      appliedLogBytes:
+        configuration.backups?.continuous &&
+        (environment.tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
+      storeOpened(store) {
+        const progress = new RecoveryProgress(startup, store, peers)
+        problems.register(() => progress.problems)
+        return progress
+      },
+      async admit(data) {
+        await beginSeeding(data)
+        await Promise.all([publishAsSeed(data), fence.guard(data.store)])
+      },
+      serve: (data) => serve(data, fence),
+    }
+  },
+  reportRemoval: async (...given) => (await loadRecovery()).reportStrandedWrites(...given),
+}
+
+function serve(data: OpenedData, fence: Fence): ServingExtras {
+  const { configuration, backupTarget: target, store } = data
+  const backups =
+    configuration.backups &&
+    target &&
+    new Backups(data, configuration.backups, target, {
+      checkBackup: (signal) => fence.checkBackup(signal),
+      askAgain: () => fence.askAgain(),
+      isUnpublished: () => fence.isUnpublished(store),
+      publication: (signal) => writerPublication(data, target, signal),
+    })
+  return {
+    partitionSources: () => recoverySourcesOf(data),
+    onCaughtUp: async () => backups?.ahead?.warnIfForced(),
+    async start(topics, caughtUp) {
+      backups?.start(topics)
+      await finishSeeding(data, topics)
+      concludeRecovery(data, caughtUp)
+    },
+    close: async () => backups?.close(),
+  }
+}

@@ -1,0 +1,62 @@
+// How two copies of a cluster's data relate. ../README.md has the argument.
+
+import type { Ancestry, Extent, Fork, History } from '../../../archive/format/index.js'
+import { isRelated, logContains } from './infer.js'
+
+/** Forgetting older ones only makes `recover` ask. */
+const maxForks = 16
+const maxTerms = 16
+
+/** Whether `holder` has every write of `other` that may have been acknowledged, apart from topic records. False if in doubt. */
+export function hasWritesOf(holder: History, other: Extent): boolean {
+  // A cluster that came back empty must not hide the one before it.
+  if (!isRelated(holder, other) && other.end.revision <= 1 && holder.end.revision > 1) return true
+  const parents = (holder.ancestry ?? []).map(({ parent }) => parent)
+  return [holder, ...parents].some((each) => isSameHistory(each, other) && logContains(each, other))
+}
+
+/** Whether the operator has given up all of `other` in one of these forks. */
+export function isGivenUp(ancestry: Ancestry | undefined, other: Extent): boolean {
+  return (ancestry ?? []).some(({ givenUp }) => givenUp.some((each) => hasWritesOf(each, other)))
+}
+
+/** Whether continuing from `source` loses nothing of `other`, except what the operator has given up. */
+export function covers(source: History, other: Extent): boolean {
+  return hasWritesOf(source, other) || isGivenUp(source.ancestry, other)
+}
+
+export function isSameHistory(a: Extent, b: Extent): boolean {
+  const isKnown = a.forkId !== undefined && b.forkId !== undefined
+  return isRelated(a, b) && (!isKnown || a.forkId === b.forkId)
+}
+
+type Lineage = Pick<History, 'origins' | 'ancestry'>
+
+/** Whether a later recovery, one of `forks`, has taken the place of a history or of one that it descends from. */
+export function isReplaced(own: Lineage, forks: Ancestry): boolean {
+  const sinceMs = own.ancestry?.at(-1)?.dateMs ?? 0
+  const names = namesOf(own)
+  return forks.some(
+    ({ dateMs, replaces }) => dateMs > sinceMs && replaces.some((name) => names.includes(name)),
+  )
+}
+
+/** The names by which a fork can replace a history. */
+export function namesOf({ origins, ancestry = [] }: Lineage): string[] {
+  return [...origins, ...ancestry.flatMap(({ id, parent }) => [id, ...parent.origins])]
+}
+
+/** @param ancestry is undefined if it is unknown */
+export function withAncestry(extent: Extent, ancestry: Ancestry | undefined): History {
+  return { ...extent, ancestry, forkId: ancestry && (ancestry.at(-1)?.id ?? '') }
+}
+
+/** What a fork stores of a copy. */
+export function extentOf({ ancestry: _, ...extent }: History): Extent {
+  return { ...extent, terms: extent.terms?.slice(-maxTerms) }
+}
+
+/** The ancestry of the history that `fork` begins. */
+export function ancestryAfter({ ancestry = [] }: Lineage, fork: Fork): Ancestry {
+  return [...ancestry, fork].slice(-maxForks)
+}

@@ -1,0 +1,125 @@
+import {
+  type Ancestry,
+  type Fork,
+  readAncestry,
+  recoveredKey,
+} from '../../../archive/format/index.js'
+import { type CancelSignal, toAbortSignal } from '../../../base/async/cancel-signal.js'
+import { isAt } from '../../../base/network/peer-address.js'
+import { withDeadline } from '../../../base/time/clock.js'
+import { isPeerUrl } from '../../../consensus/peers/index.js'
+import { advertisedPeerUrls } from '../../../member/configuration/index.js'
+import { openDescriber } from '../../../member/decide/ask-peers.js'
+import type { PeerHost } from '../../../member/peers/peer-host.js'
+import type { IdentifiedStartup } from '../../../member/startup.js'
+import { reportedHistory } from '../ancestry/peer-history.js'
+
+const askIntervalMs = 5000
+const backupTimeoutMs = 10_000
+/** Every other source is named by its peer URL. */
+const backup = 'backup'
+
+interface Source {
+  /** Undefined until it has responded. */
+  forks?: Ancestry | undefined
+  asking?: Promise<void> | undefined
+  dueMs: number
+}
+
+/** Asks a member's own continuous backup and its own peers which recoveries they know of. */
+export class ForkSources {
+  readonly #startup: IdentifiedStartup
+  readonly #peers: PeerHost
+  readonly #closing: CancelSignal
+  readonly #onResponse: () => void
+  readonly #sources = new Map<string, Source>()
+
+  constructor(
+    startup: IdentifiedStartup,
+    peers: PeerHost,
+    closing: CancelSignal,
+    onResponse: () => void,
+  ) {
+    this.#startup = startup
+    this.#peers = peers
+    this.#closing = closing
+    this.#onResponse = onResponse
+  }
+
+  get forks(): Fork[] {
+    return [...this.#sources.values()].flatMap(({ forks }) => forks ?? [])
+  }
+
+  /** Undefined until the backup has responded. */
+  get published(): Ancestry | undefined {
+    return this.#sources.get(backup)?.forks
+  }
+
+  /**
+   * Asks the sources that have yet to respond. All are asked again while the cluster is unhealthy or lacks a
+   * member, because a recovery may be the reason. Never rejects.
+   */
+  async ask(isUnhealthy = false): Promise<void> {
+    const { configuration, identity } = this.#startup
+    const members = this.#peers.recordedMembers
+    const others = members.filter(({ id }) => id !== identity.memberId)
+    const ownUrls = [
+      ...advertisedPeerUrls(configuration),
+      ...(members.find(({ id }) => id === identity.memberId)?.peerUrls ?? []),
+    ]
+    const listed = configuration.initialCluster.filter(({ name }) => name !== configuration.name)
+    const urls = [...others, ...listed]
+      .filter((each) => !isAt(each, ownUrls))
+      .flatMap(({ peerUrls }) => peerUrls.filter(isPeerUrl))
+    const isInDoubt = isUnhealthy || others.some(({ id }) => !this.#peers.isConnected(id))
+    await Promise.all([backup, ...urls].map((name) => this.#askIfDue(name, isInDoubt)))
+  }
+
+  /** @throws an error of the backup */
+  async readBackup(signal: AbortSignal): Promise<void> {
+    const { configuration, backupTarget, identity } = this.#startup
+    const target = configuration.backups?.continuous && backupTarget
+    const key = recoveredKey(identity.clusterId)
+    this.#record(backup, target ? await readAncestry(target, key, signal) : [])
+  }
+
+  async #askIfDue(name: string, isInDoubt: boolean): Promise<void> {
+    const { clock } = this.#startup.environment
+    const source = this.#source(name)
+    const isDue = (isInDoubt || source.forks === undefined) && clock.nowMs() >= source.dueMs
+    if (source.asking !== undefined || !isDue) return source.asking
+    source.dueMs = clock.nowMs() + askIntervalMs
+    const deadline = { clock, timeoutMs: backupTimeoutMs, signal: this.#closing }
+    const asking =
+      name === backup
+        ? withDeadline(deadline, (signal) => this.readBackup(toAbortSignal(signal)))
+        : this.#askPeer(name)
+    // The backup's writer and the peer connections report what is unreachable.
+    source.asking = asking.catch(() => {})
+    await source.asking
+    source.asking = undefined
+  }
+
+  async #askPeer(url: string): Promise<void> {
+    const describer = openDescriber(this.#startup, url)
+    const cluster = await describer
+      .describe({ wantsSeedOffer: true }, { signal: this.#closing })
+      .finally(() => describer.close())
+    // A peer that is still waiting may be about to serve a recovered cluster.
+    if (cluster.members.length === 0 || cluster.recovery?.isPending) return
+    const isOwn = cluster.clusterId === this.#startup.identity.clusterId
+    const forks = (isOwn && reportedHistory(cluster)?.ancestry) || []
+    if (forks.length > 0 || cluster.isServing !== false) this.#record(url, forks)
+  }
+
+  #record(name: string, forks: Ancestry): void {
+    this.#source(name).forks = forks
+    this.#onResponse()
+  }
+
+  #source(name: string): Source {
+    const source = this.#sources.get(name) ?? { dueMs: 0 }
+    this.#sources.set(name, source)
+    return source
+  }
+}

@@ -1,0 +1,204 @@
+// Reads the users and roles of a seed's source, and of every copy that may be newer.
+
+import {
+  type Catalogue,
+  latestTimelines,
+  type Plan,
+  planRestore,
+  readCatalogue,
+  snapshotDateMs,
+} from '../../../archive/format/index.js'
+import { replayPlan } from '../../../archive/replay/index.js'
+import {
+  openObject,
+  openTarget,
+  splitLocation,
+  type Target,
+} from '../../../archive/target/index.js'
+import { messageOf } from '../../../base/errors/errors.js'
+import { EtcdSnapshot } from '../../../store/backup/index.js'
+import { decodeAccess, withRemovedNames } from '../../../store/mvcc/index.js'
+import { withSnapshot } from '../../backup/restore/restore.js'
+import { planWithin } from '../../backup/restore/restore-point.js'
+import { ownOffer } from './copies.js'
+import type { RecoveryFacts } from './facts.js'
+import type { RestoreSource, Run } from './look.js'
+import { historyOf } from './look-backup.js'
+import type { RecoveryPlan, SeedPlan } from './plan.js'
+import {
+  type AccessFacts,
+  type AccessState,
+  descendsFrom,
+  planAccess,
+  rejectIfUnkept,
+} from './plan-access.js'
+import { withScratch } from './scratch.js'
+
+type Findings = { readonly others: AccessState[]; readonly unread: string[] }
+
+/** Completes the plans of one run. A replay can take long, so none is repeated. */
+export class AccessReview {
+  readonly #run: Run
+  readonly #keepsAccess: boolean
+  readonly #read = new Map<string, AccessState>()
+
+  constructor(run: Run, keepsAccess: boolean) {
+    this.#run = run
+    this.#keepsAccess = keepsAccess
+  }
+
+  async complete(facts: RecoveryFacts, plan: RecoveryPlan): Promise<RecoveryPlan> {
+    if (plan.action !== 'seed') return this.#keepsAccess ? rejectIfUnkept(facts, plan) : plan
+    return planAccess(facts, plan, await this.#look(facts, plan), this.#keepsAccess)
+  }
+
+  async #look(facts: RecoveryFacts, plan: SeedPlan): Promise<AccessFacts> {
+    const { configured, source: named } = this.#run
+    const { backup } = facts
+    const local = localState(facts)
+    const found: Findings = { others: earlierRunStates(facts), unread: [] }
+    const isLocal = plan.source === 'local'
+    if (local && !isLocal) found.others.push(local)
+    const end = backup?.kind === 'data' ? backup.history : undefined
+    const own = isLocal ? local?.history : named || plan.isRestored ? undefined : end
+    // The usual recovery continues from the newest state, and needs no replay to show that.
+    const hasEnd = own !== undefined && end !== undefined && descendsFrom(own, end)
+    const isReadable = backup?.kind !== 'unreachable' && backup?.kind !== 'locked'
+    const hasSnapshot = (backup?.snapshot?.revision ?? -1) >= (own?.end.revision ?? 0)
+    if (configured && isReadable && (!hasEnd || hasSnapshot))
+      await this.#addArchive(found, configured, 'the backup', { skipsEnds: hasEnd })
+    if (named) await this.#addBeside(found, named)
+    const isOlder = ({ history }: AccessState) => own && history && descendsFrom(own, history)
+    if (hasEnd && !isLocal && found.others.every(isOlder))
+      return { ...found, others: [], source: undefined, isAtEnd: true }
+    const source = isLocal
+      ? local
+      : await this.#attempt(found, 'the source', () => this.#readSource(facts, plan))
+    return { ...found, source, isAtEnd: hasEnd }
+  }
+
+  async #readSource(facts: RecoveryFacts, plan: SeedPlan): Promise<AccessState | undefined> {
+    const { configured, source, environment } = this.#run
+    const { backup, restoredAuth: auth } = facts
+    const label = 'the source'
+    if (plan.isRestored) {
+      const { history } = ownOffer(facts)
+      return auth && history && { label, auth, history, revision: history.end.revision }
+    }
+    if (source?.kind === 'snapshot') {
+      const read = async ({ auth, revision }: EtcdSnapshot) => ({ label, auth, revision })
+      return withSnapshot(source.path, read, source.files)
+    }
+    const timeline = backup?.kind === 'data' ? backup.timeline : undefined
+    const request =
+      source ?? (configured && { target: configured, point: { kind: 'latest' } as const, timeline })
+    if (request === undefined) return undefined
+    const catalogue = await readCatalogue(request.target, environment.signal)
+    const restore = planWithin(catalogue, request, environment.clock.dateMs())
+    return { ...(await this.#replay(request.target, restore)), label }
+  }
+
+  /** A named backup goes on after the point, and a snapshot may have newer backups in its directory. */
+  async #addBeside(found: Findings, source: RestoreSource): Promise<void> {
+    const { configured, environment } = this.#run
+    const labelOf = (target: Target) =>
+      target.locate() === configured?.locate() ? 'the backup' : `the backup ${target.locate()}`
+    if (source.kind === 'backup')
+      return this.#addArchive(found, source.target, labelOf(source.target), { source })
+    const { folder, name } = splitLocation(source.path)
+    if (snapshotDateMs(name) === undefined) return
+    const { clock, disk, random } = environment
+    const options = { files: disk.fileSystem, random, clock, keyFile: source.keyFile }
+    await this.#attempt(found, 'the backups beside the snapshot', async () => {
+      const target = await openTarget(folder, options)
+      await this.#addArchive(found, target, labelOf(target)).finally(() => target.close())
+    })
+  }
+
+  async #addArchive(
+    found: Findings,
+    target: Target,
+    label: string,
+    options: { skipsEnds?: boolean; source?: Extract<RestoreSource, { kind: 'backup' }> } = {},
+  ): Promise<void> {
+    const { signal } = this.#run.environment
+    const { skipsEnds, source } = options
+    await this.#attempt(found, label, async () => {
+      const catalogue = await readCatalogue(target, signal)
+      const timelines = new Set(skipsEnds ? [] : latestTimelines(catalogue))
+      if (source) timelines.add(planRestore(catalogue, source.point, source.timeline).timeline)
+      for (const { id, periods, unreadable } of timelines) {
+        if (periods.length === 0 && unreadable === undefined) continue
+        const name = `the end of ${timelines.size > 1 ? `timeline ${id} of ` : ''}${label}`
+        await this.#attempt(found, name, async () => {
+          const state = await this.#replay(target, planRestore(catalogue, { kind: 'latest' }, id))
+          found.others.push({ ...state, label: name })
+        })
+      }
+      await this.#addSnapshot(found, target, catalogue)
+    })
+  }
+
+  async #addSnapshot(found: Findings, target: Target, { snapshots }: Catalogue): Promise<void> {
+    const name = snapshots.at(-1)?.name
+    if (name === undefined) return
+    const { signal } = this.#run.environment
+    const label = `the snapshot ${target.locate(name)}`
+    await this.#attempt(found, label, async () => {
+      const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+      const { auth, revision } = snapshot
+      // It has no history, so only its revision shows that a later restore has replaced it.
+      if (found.others.some((each) => each.revision > revision)) return
+      if (!this.#read.has(label)) await snapshot.checkChecksum()
+      this.#read.set(label, { label, auth, revision })
+      found.others.push({ label, auth, revision })
+    })
+  }
+
+  async #replay(target: Target, plan: Plan): Promise<AccessState> {
+    const { environment, onProgress } = this.#run
+    const { signal } = environment
+    const key = JSON.stringify([target.locate(), plan.timeline.id, plan.point, plan.through])
+    const state =
+      this.#read.get(key) ??
+      (await withScratch(this.#run, target, plan, async (workspace) => {
+        const { state, index, term, revision, timeMs } = await replayPlan({
+          target,
+          workspace,
+          plan,
+          signal,
+          onRead: onProgress,
+          onProgress: (done, total) => onProgress?.('replaying', done, total),
+        })
+        const end = index === plan.through.index ? plan.through : { index, term, revision, timeMs }
+        const history = await historyOf(target, plan.timeline, end, signal)
+        const auth = withRemovedNames(state.auth.contents, workspace.engine)
+        return { label: '', auth, revision, history }
+      }))
+    this.#read.set(key, state)
+    return state
+  }
+
+  /** A failure is a finding. */
+  #attempt<T>({ unread }: Findings, label: string, read: () => Promise<T>): Promise<T | undefined> {
+    return read().catch((error: unknown) => {
+      this.#run.environment.signal?.throwIfAborted()
+      const finding = `${label}, which is unreadable (${messageOf(error)})`
+      if (!unread.includes(finding)) unread.push(finding)
+      return undefined
+    })
+  }
+}
+
+function localState({ local }: RecoveryFacts): AccessState | undefined {
+  if (local.kind !== 'data' || local.auth === undefined) return undefined
+  const { auth, history } = local
+  return { label: 'the local data', auth, history, revision: history.end.revision }
+}
+
+/** What an earlier run has kept stands in for a backup that it could still read. */
+function earlierRunStates({ prepared, backup }: RecoveryFacts): AccessState[] {
+  if (prepared?.kind !== 'seed' || !prepared.access || backup?.kind === 'data') return []
+  const auth = decodeAccess(Buffer.from(prepared.access, 'base64'))
+  return [{ label: 'what an earlier run has kept', auth, revision: prepared.highest.revision }]
+}

@@ -1,0 +1,254 @@
+import {
+  type ArchivedMember,
+  type Catalogue,
+  findAbandonment,
+  type History,
+  hasWrites,
+  latestTimelines,
+  listRestores,
+  type Point,
+  type Position,
+  pendingClaim,
+  pendingSuccessor,
+  planRestore,
+  readAllRecovered,
+  readAncestry,
+  readCatalogue,
+  readCurrent,
+  readLatestMembers,
+  readOffers,
+  readTerms,
+  recoveredKey,
+  type Timeline,
+  timelineAncestryKey,
+  unforkedId,
+  writeCurrent,
+} from '../../../archive/format/index.js'
+import { timeAfterEnd } from '../../../archive/replay/index.js'
+import { openObject, type Target } from '../../../archive/target/index.js'
+import type { FileSystem } from '../../../base/disk/file-system.js'
+import { hasCode, messageOf } from '../../../base/errors/errors.js'
+import { pause } from '../../../base/time/clock.js'
+import type { MemberEnvironment } from '../../../member/environment.js'
+import { EtcdSnapshot } from '../../../store/backup/index.js'
+import { recordsPathOf, SavedTopics } from '../../../topics/backup/index.js'
+import { mountProblem } from '../../backup/read-archive.js'
+import { nameFile, withSnapshot } from '../../backup/restore/restore.js'
+import { type PointRequest, planWithin } from '../../backup/restore/restore-point.js'
+import { findRecords } from '../../backup/restore/restore-topics.js'
+import { isReplaced, withAncestry } from '../ancestry/compare.js'
+import type { BackupFacts, NamedSource } from './facts.js'
+
+type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
+
+/** A writer reads the record of the current timeline every 5 s. */
+const writerResponseMs = 8000
+const pollMs = 500
+
+/**
+ * Reads the latest state of the configured backup. A failure is a finding.
+ * @param ownClusterId is that of the local data. Default: the backup's.
+ */
+export async function lookAtBackup(
+  target: Target,
+  { disk, signal }: Environment,
+  ownClusterId: bigint | undefined,
+): Promise<BackupFacts> {
+  let found: Omit<BackupFacts, 'kind'> = { location: target.locate(), members: [] }
+  try {
+    const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
+    await target.encryption?.check({ signal })
+    const catalogue = await readCatalogue(target, signal)
+    const { timelines, problems, snapshots, claim } = catalogue
+    const latest = latestTimelines(catalogue)
+    const clusterId = ownClusterId ?? claim?.clusterId
+    const highestOf = (field: keyof Position) =>
+      Math.max(0, ...timelines.map(({ end }) => end[field]))
+    // A recovered or restored cluster may have served before it had a timeline, and under another cluster ID.
+    const raised = [
+      ...(await readAllRecovered(target, signal)),
+      ...(await listRestores(target, signal)),
+    ].map(({ revision }) => revision)
+    found = {
+      ...found,
+      offers: await readOffers(target, signal),
+      recovered:
+        clusterId === undefined ? [] : await readAncestry(target, recoveredKey(clusterId), signal),
+      timelines: [...new Set(timelines.map(unforkedId))],
+      highest: { revision: Math.max(highestOf('revision'), ...raised), term: highestOf('term') },
+      ends: latest.map(({ end }) => end),
+      claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
+      members: await latestMembers(target, catalogue, signal),
+      hasRecords: await hasRecords(target, signal),
+      snapshot: await newestSnapshot(target, catalogue, signal),
+    }
+    if (
+      problems.length === 0 &&
+      !timelines.some((each) => hasWrites(each) || each.periods.length > 0)
+    ) {
+      if (unmounted !== undefined && snapshots.length === 0) throw unmounted
+      return { ...found, kind: 'empty' }
+    }
+    const { timeline, through: end } = planRestore(catalogue, { kind: 'latest' })
+    if (timeline.unreadable !== undefined) throw timeline.unreadable
+    const memberIds = found.members.map(({ id }) => id)
+    const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
+    const successor = await findUnrecordedSuccessor(target, catalogue, history, signal)
+    if (successor !== undefined) {
+      const problem = `timeline ${timeline.id} is recorded as current, but a recovery replaced it with timeline ${successor.id}`
+      return { ...found, kind: 'unusable', problem }
+    }
+    const abandoned = await findAbandonment(target, timeline, signal)
+    return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
+  } catch (error) {
+    signal?.throwIfAborted()
+    if (hasCode(error, 'backup-key')) return { ...found, kind: 'locked', problem: error.message }
+    const kind = hasCode(error, 'backup-unreachable', 'backup-denied', 'backup-failed')
+      ? 'unreachable'
+      : 'unusable'
+    return { ...found, kind, problem: messageOf(error) }
+  }
+}
+
+/** An earlier copy of the backup lacks a recovery's claim, so the timeline that its cluster then writes is not current. */
+async function findUnrecordedSuccessor(
+  target: Target,
+  { timelines, current }: Catalogue,
+  latest: History,
+  signal: AbortSignal | undefined,
+): Promise<Timeline | undefined> {
+  for (const each of timelines) {
+    const id = unforkedId(each)
+    const isDecided = latest.origins.includes(id) || current?.passedOver.includes(id)
+    if (isDecided || each.periods.length === 0 || each.end.timeMs <= latest.end.timeMs) continue
+    if (isReplaced(latest, await readAncestry(target, timelineAncestryKey(id), signal))) return each
+  }
+  return undefined
+}
+
+export async function historyOf(
+  target: Target,
+  timeline: Timeline,
+  end: Position,
+  signal: AbortSignal | undefined,
+): Promise<History> {
+  const { parent, supersedes = [] } = timeline.lineage ?? {}
+  const origins = [unforkedId(timeline), ...(parent ? [parent] : []), ...supersedes]
+  const ancestry = await readAncestry(target, timelineAncestryKey(unforkedId(timeline)), signal)
+  // A booted copy of a sole voter begins a later term without the original's last writes.
+  const terms = await readTerms(target, timeline, end, signal)
+  const clusterId = clusterIdOf(timeline)
+  return withAncestry({ clusterId, origins, memberIds: [], end, terms }, ancestry)
+}
+
+/** @throws MetastoreError if the point cannot be restored */
+export async function lookAtPoint(
+  request: Pick<PointRequest, 'target' | 'point' | 'timeline'>,
+  { clock, signal }: Environment,
+): Promise<NamedSource> {
+  const { target } = request
+  const catalogue = await readCatalogue(target, signal)
+  const plan = planWithin(catalogue, request, clock.dateMs())
+  const { timeline, through } = plan
+  // Writes between the backup's end and a later time are given up too.
+  const point: Point = timeAfterEnd(plan) === undefined ? plan.point : { kind: 'latest' }
+  return {
+    kind: 'backup',
+    location: target.locate(),
+    members: await latestMembers(target, catalogue, signal),
+    clusterId: clusterIdOf(timeline),
+    hasRecords: await hasRecords(target, signal),
+    abandoned: await findAbandonment(target, timeline, signal),
+    point,
+    untilMs: plan.point.kind === 'time' ? plan.point.timeMs : undefined,
+    // The log position of an earlier point is unknown until the replay. `through` may lie beyond it,
+    // and would make the source appear to have writes that the operator is giving up.
+    position:
+      point.kind === 'latest'
+        ? through
+        : { ...unknownPosition, revision: point.kind === 'revision' ? point.revision : 0 },
+  }
+}
+
+const unknownPosition = { index: 0, term: 0, revision: 0, timeMs: 0 }
+
+/** Verifies the file, so that no data is set aside for one that cannot be restored. */
+export function lookAtSnapshot(
+  location: string,
+  files: Pick<FileSystem, 'open'>,
+): Promise<NamedSource> {
+  const read = async (snapshot: EtcdSnapshot): Promise<NamedSource> => {
+    await snapshot.check(() => {}).catch(nameFile(location))
+    const { members } = await snapshot.cluster()
+    const position = { ...unknownPosition, revision: snapshot.revision }
+    const records = await findRecords(location, snapshot, await SavedTopics.read(snapshot), files)
+    return {
+      kind: 'snapshot',
+      location,
+      members,
+      hasRecords: records !== undefined,
+      point: { kind: 'latest' },
+      position,
+    }
+  }
+  return withSnapshot(location, read, files)
+}
+
+/** Contests the current timeline, which even an idle writer responds to. That changes no restore. */
+export async function probeForWriter(
+  target: Target,
+  { clock, signal }: Omit<Environment, 'disk'>,
+): Promise<boolean> {
+  const startMs = clock.nowMs()
+  const { current } = await readCatalogue(target, signal)
+  if (current?.timeline === undefined) return false
+  // The writer reads the catalogue too, before it responds.
+  const patienceMs = writerResponseMs + 2 * (clock.nowMs() - startMs)
+  await writeCurrent(target, { ...current, isContested: true }, signal)
+  const endMs = clock.nowMs() + patienceMs
+  while (clock.nowMs() < endMs) {
+    await pause(clock, pollMs, signal)
+    if (!(await readCurrent(target, signal))?.isContested) return true
+  }
+  // The mark stays: another run would take its removal for a writer's response.
+  return false
+}
+
+async function hasRecords(target: Target, signal: AbortSignal | undefined): Promise<boolean> {
+  const names = new Set(await target.list('', { signal }))
+  return [...names].some((name) => names.has(recordsPathOf(name)))
+}
+
+async function latestMembers(
+  target: Target,
+  catalogue: Catalogue,
+  signal: AbortSignal | undefined,
+): Promise<ArchivedMember[]> {
+  const members: ArchivedMember[] = []
+  for (const latest of latestTimelines(catalogue)) {
+    for (const timeline of [latest, pendingSuccessor(catalogue, latest)]) {
+      if (timeline) members.push(...((await readLatestMembers(target, timeline, signal)) ?? []))
+    }
+  }
+  return members
+}
+
+async function newestSnapshot(
+  target: Target,
+  { snapshots }: Catalogue,
+  signal: AbortSignal | undefined,
+): Promise<BackupFacts['snapshot']> {
+  for (const { name, dateMs } of snapshots.toReversed()) {
+    try {
+      const { revision } = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+      return { location: target.locate(name), revision, dateMs }
+    } catch (error) {
+      if (!hasCode(error, 'data-corrupt', 'backup-not-found')) throw error
+    }
+  }
+  return undefined
+}
+
+function clusterIdOf({ clusterId }: Timeline): bigint {
+  return BigInt(`0x${clusterId}`)
+}

@@ -1,0 +1,165 @@
+import {
+  type Ancestry,
+  type AwaitedMember,
+  decodeAncestry,
+  decodeOffer,
+  encodeAncestry,
+  type Fork,
+  type Offer,
+  readOffers,
+} from '../../../archive/format/index.js'
+import { abortable, type CancelSignal, toAbortSignal } from '../../../base/async/cancel-signal.js'
+import { Job } from '../../../base/async/jobs.js'
+import { asProgram } from '../../../base/caller.js'
+import { toHexId } from '../../../base/ids.js'
+import { withDeadline } from '../../../base/time/clock.js'
+import { type Problem, problem } from '../../../domain/problems/kinds.js'
+import type { PeerHost } from '../../../member/peers/peer-host.js'
+import type { IdentifiedStartup } from '../../../member/startup.js'
+import type { MemberInfo, ReplicatedStore } from '../../../store/index.js'
+import { hasTurnedAuthOff, withAuthDecided } from '../ancestry/auth-off.js'
+import {
+  absentMembers,
+  mayGetReports,
+  strandedMembers,
+  votersOf,
+  withDismissed,
+  withReport,
+  withReturned,
+} from '../ancestry/awaited.js'
+
+const timeoutMs = 10_000
+/** An address that no member takes over is watched for good, and each look costs a listing. */
+const completeOffersPauseMs = 60_000
+
+/** Reports what the latest recovery still waits for. The leader records its progress in the fork. */
+export class RecoveryProgress {
+  readonly #startup: IdentifiedStartup
+  readonly #store: ReplicatedStore
+  #decoded: { readonly text: string; readonly ancestry: Ancestry } = { text: '', ancestry: [] }
+
+  constructor(startup: IdentifiedStartup, store: ReplicatedStore, peers: PeerHost) {
+    this.#startup = startup
+    this.#store = store
+    peers.onReport = async (text) => {
+      const offer = decodeOffer(text)
+      if (offer) await this.#record([offer], undefined)
+    }
+    store.cluster.amendAtRemoval((text, members, id) =>
+      this.#amended(text, (fork) =>
+        members.some((each) => each.id === id)
+          ? withReturned(fork, members)
+          : withDismissed(fork, id),
+      ),
+    )
+    store.cluster.amendAtAuthOff((text) => this.#withAuthDecided(text))
+    // The next run tries again, and a failing backup is reported elsewhere.
+    const common = { clock: startup.environment.clock, isLeader: this.#isLeader, onError: () => {} }
+    const returns = new Job('noting the members that return after a recovery', {
+      ...common,
+      run: (closing) => this.#record([], closing),
+    })
+    const offers = new Job('reading the offers of awaited members', {
+      ...common,
+      run: (closing) => this.#readOffers(closing),
+      pauseMs: () =>
+        this.#decoded.ancestry.at(-1)?.awaited?.voters === 0 ? completeOffersPauseMs : undefined,
+    })
+    startup.cleanup.defer(() => returns.close())
+    startup.cleanup.defer(() => offers.close())
+  }
+
+  /** The members that {@link problems} name, and that `member remove` therefore accepts. */
+  get awaited(): AwaitedMember[] {
+    const fork = this.#fork
+    return fork ? [...new Set([...absentMembers(fork), ...strandedMembers(fork)])] : []
+  }
+
+  get problems(): Problem[] {
+    return [...this.#authProblems, ...this.#memberProblems]
+  }
+
+  get #authProblems(): Problem[] {
+    const { gate, recorded } = this.#store
+    if (!gate.isOpen || !hasTurnedAuthOff(this.#decode(recorded.ancestry))) return []
+    if (this.#isAuthEnabled) return []
+    return [problem('recovery-disabled-auth', 'every client can read and write every key')]
+  }
+
+  get #isAuthEnabled(): boolean {
+    return this.#store.auth.status(asProgram).enabled
+  }
+
+  get #memberProblems(): Problem[] {
+    const fork = this.#fork
+    if (fork === undefined) return []
+    const stranded = strandedMembers(fork).map(({ id, name, peerUrls, strandedRevision }) =>
+      problem(
+        'writes-stranded',
+        `former member ${name} (ID ${toHexId(id)}) at ${peerUrls.join(', ')} has writes, up to its revision ${strandedRevision}, that this cluster lacks`,
+      ),
+    )
+    const absent = absentMembers(fork).map(({ id, name }) => name || toHexId(id))
+    if (absent.length === 0) return stranded
+    const { length } = votersOf(this.#store.cluster.members.list())
+    const detail = `the cluster has ${length} of its ${fork.awaited?.voters} voting members; still missing: ${absent.sort().join(', ')}`
+    return [...stranded, problem('recovery-incomplete', detail)]
+  }
+
+  readonly #isLeader = (): boolean => this.#store.getRaftStatus().state === 'leader'
+
+  /** Includes returns that the leader has yet to record. */
+  get #fork(): Fork | undefined {
+    const store = this.#store
+    const fork = store.gate.isOpen ? this.#decode(store.recorded.ancestry).at(-1) : undefined
+    return fork && withReturned(fork, store.cluster.members.list())
+  }
+
+  #decode(text: string): Ancestry {
+    if (text !== this.#decoded.text) this.#decoded = { text, ancestry: decodeAncestry(text) ?? [] }
+    return this.#decoded.ancestry
+  }
+
+  #amended(text: string, amend: (fork: Fork, ancestry: Ancestry) => Fork): string {
+    const ancestry = this.#decode(text)
+    const fork = ancestry.at(-1)
+    if (fork === undefined) return text
+    const amended = encodeAncestry(ancestry.with(-1, amend(fork, ancestry)))
+    return amended === encodeAncestry(ancestry) ? text : amended
+  }
+
+  #withAuthDecided(text: string): string {
+    const ancestry = this.#decode(text)
+    return hasTurnedAuthOff(ancestry) ? encodeAncestry(withAuthDecided(ancestry)) : text
+  }
+
+  async #record(offers: readonly Offer[], signal: CancelSignal | undefined): Promise<void> {
+    const { environment, identity, recovery } = this.#startup
+    // Until then, the data of a seed has the fork of the recovery before.
+    if (!this.#isLeader() || recovery?.seed?.stage === 'forcing') return
+    const own = offers.filter(({ history }) => history?.clusterId === identity.clusterId)
+    const amend = (text: string, members: readonly MemberInfo[]) =>
+      this.#amended(this.#isAuthEnabled ? this.#withAuthDecided(text) : text, (fork, ancestry) =>
+        withReturned(
+          own.reduce((reported, offer) => withReport(reported, ancestry, offer), fork),
+          members,
+        ),
+      )
+    const { cluster, recorded } = this.#store
+    if (amend(recorded.ancestry, cluster.members.list()) === recorded.ancestry) return
+    await withDeadline({ clock: environment.clock, timeoutMs, signal }, (source) =>
+      cluster.amendAncestry(amend, source),
+    )
+  }
+
+  async #readOffers(signal: CancelSignal): Promise<void> {
+    const { backupTarget, configuration, environment } = this.#startup
+    if (backupTarget === undefined || !configuration.backups?.continuous) return
+    const fork = this.#fork
+    if (fork === undefined || !mayGetReports(fork)) return
+    const offers = await withDeadline({ clock: environment.clock, timeoutMs, signal }, (source) =>
+      abortable(readOffers(backupTarget, toAbortSignal(source)), source),
+    )
+    await this.#record(offers, signal)
+  }
+}

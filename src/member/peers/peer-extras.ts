@@ -1,0 +1,29 @@
+import type { ReplicatedStore } from '../../store/index.js'
+import type { PeerCluster, PeerClusterRequest, PeerHistory } from '../../wire/index.js'
+import type { IdentifiedStartup } from '../startup.js'
+
+/** What recovery adds to a member's responses to its peers. */
+export interface PeerExtras {
+  /**
+   * Returns the whole response while a recovery keeps the member out of any cluster.
+   * @param isListed whether the member is in its own store's member list
+   */
+  readonly describeWaiting: (
+    startup: IdentifiedStartup,
+    request: PeerClusterRequest,
+    isListed: boolean,
+  ) => PeerCluster | undefined
+  /** Returns where the member's data comes from, and where it ends. */
+  readonly describeData: (
+    startup: IdentifiedStartup,
+    request: PeerClusterRequest,
+    store: ReplicatedStore,
+    members: PeerHistory['members'],
+  ) => Promise<Pick<PeerCluster, 'history' | 'lineages' | 'recovery'>>
+  /** Adds a member that a recovery has removed, and returns its ID. */
+  readonly readmit: (
+    startup: IdentifiedStartup,
+    store: ReplicatedStore,
+    request: PeerClusterRequest,
+  ) => Promise<bigint | undefined>
+}

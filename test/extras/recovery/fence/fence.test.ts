@@ -1,0 +1,65 @@
+// A simulated cluster passes through these states too quickly for a check to see them.
+
+import { expect, test, vi } from 'vitest'
+import { encodeAncestry } from '../../../../src/archive/format/index.js'
+import { extentAt } from '../../../../src/extras/recovery/ancestry/infer.js'
+import { originOf } from '../../../../src/extras/recovery/ancestry/peer-history.js'
+import { Fence } from '../../../../src/extras/recovery/fence/fence.js'
+import { CleanupStack, FatalErrorReporter } from '../../../../src/member/startup.js'
+import { PeerCluster, PeerHistory } from '../../../../src/wire/index.js'
+import { SimulatedClock } from '../../../sim/simulated-clock.js'
+import { clusterFlags, configurationOf } from '../../../sim/world/machine.js'
+
+const identity = { clusterId: 7n, memberId: 1n }
+const bootstrap = { memberId: 1n, directoryId: 2n }
+const parent = extentAt(identity.clusterId, { index: 5, term: 1, revision: 2, timeMs: 0 })
+const replaces = [originOf(identity.clusterId, bootstrap)]
+const ancestry = encodeAncestry([
+  { id: 'f', dateMs: 1, revision: 9, parent, givenUp: [], replaces },
+])
+const caughtUp = { applied: 10, commit: 10, version: '0.9.0', ids: [1n, 2n], leaderId: 1n }
+
+/** Guards a store in the old history, beside a peer that reports the recovery. */
+function guard(state) {
+  const clock = new SimulatedClock()
+  const history = PeerHistory.create({ ancestry })
+  const response = PeerCluster.create({ ...identity, members: [{ memberId: 2n }], history })
+  const network = { openDescriber: () => ({ describe: async () => response, close: () => {} }) }
+  const startup = {
+    identity,
+    configuration: configurationOf(clusterFlags('a', ['a', 'b'])),
+    environment: { clock, network },
+    start: { kind: 'restart' },
+    cleanup: new CleanupStack(),
+    fatalErrors: new FatalErrorReporter(() => {}),
+  }
+  const peers = {
+    recordedMembers: state.ids.map((id) => ({ id, peerUrls: [] })),
+    isConnected: () => true,
+  }
+  const store = {
+    recorded: { bootstrap, ancestry: '', logEnd: { index: 10 } },
+    getRaftStatus: () => state,
+    versionOf: () => state.version,
+    halt: vi.fn(),
+  }
+  void new Fence(startup, peers, { onSuperseded: () => {} }).guard(store)
+  return { clock, store }
+}
+
+test.each([
+  ['replays its log', { applied: 5 }],
+  ['is alone, and has lost its commit index', { applied: 5, commit: 5, ids: [1n] }],
+  ['is new, and receives the log', { version: undefined }],
+])('a member that %s stops only if it ends up without the fork', async (_, behind) => {
+  for (const found of [ancestry, '']) {
+    const state = { ...caughtUp, ...behind }
+    const { clock, store } = guard(state)
+    await clock.advance(3000)
+    expect(store.halt).not.toHaveBeenCalled()
+    Object.assign(state, caughtUp)
+    store.recorded.ancestry = found
+    await clock.advance(1000)
+    expect(store.halt.mock.calls.length > 0).toBe(found === '')
+  }
+})

@@ -1,0 +1,114 @@
+import { expect, test } from 'vitest'
+import { extentAt } from '../../../../src/extras/recovery/ancestry/infer.js'
+import {
+  compareAccess,
+  describeChanges,
+} from '../../../../src/extras/recovery/recover/access-changes.js'
+import type { RecoveryFacts } from '../../../../src/extras/recovery/recover/facts.js'
+import type { SeedPlan } from '../../../../src/extras/recovery/recover/plan.js'
+import {
+  type AccessState,
+  planAccess,
+} from '../../../../src/extras/recovery/recover/plan-access.js'
+import type { AuthContents } from '../../../../src/store/mvcc/index.js'
+import { PermissionType, Role, User } from '../../../../src/wire/index.js'
+
+const user = (name: string, password = '', ...roles: string[]) =>
+  User.create({ name: Buffer.from(name), password: Buffer.from(password), roles })
+const role = (permType: PermissionType, key: string, end: string) =>
+  Role.create({
+    name: Buffer.from('app'),
+    keyPermission: [{ permType, key: Buffer.from(key), rangeEnd: Buffer.from(end) }],
+  })
+const auth = (given: Partial<AuthContents> = {}): AuthContents => ({
+  isEnabled: true,
+  revision: 5,
+  users: [user('ann', 'hash', 'app')],
+  roles: [role(PermissionType.READ, 'b', 'd')],
+  ...given,
+})
+const reverts = ['permissions revert for: "ann"', 'roles revert: "app"']
+
+test.for<[Partial<AuthContents>, boolean, unknown[]]>([
+  [{}, false, []],
+  [{ isEnabled: false }, true, [expect.stringContaining('authentication is turned off')]],
+  [{ users: [] }, false, ['later users are lost: "ann"']],
+  [
+    { users: [...auth().users, user('a\nb')] },
+    true,
+    ['removed users return, with working certificates: "a\\nb"'],
+  ],
+  [{ users: [user('ann', 'old', 'app')] }, true, ['passwords revert for: "ann"']],
+  [{ users: [user('ann', 'hash', 'root')] }, true, [reverts[0]]],
+  [{ users: [user('ann', 'hash')] }, false, [reverts[0]]],
+  [{ roles: [role(PermissionType.READWRITE, 'b', 'd')] }, true, reverts],
+  [{ roles: [role(PermissionType.READ, 'a', 'd')] }, true, reverts],
+  [{ roles: [role(PermissionType.READ, 'b', 'c')] }, false, reverts],
+])('change %# is named, and counts as wider only if it is', ([restored, widens, lines]) => {
+  const changes = compareAccess(auth(), auth(restored))
+  expect([changes.widens, describeChanges(changes)]).toEqual([widens, lines])
+})
+
+const snapshot = (label: string, revision: number, given?: Partial<AuthContents>): AccessState => ({
+  label,
+  revision,
+  auth: auth(given),
+})
+const copy = (origin: string, ...given: Parameters<typeof snapshot>): AccessState => {
+  const end = { index: given[1], term: 2, revision: given[1], timeMs: given[1] }
+  return { ...snapshot(...given), history: { ...extentAt(1n, end), origins: [origin] } }
+}
+const off = { isEnabled: false, revision: 1, users: [], roles: [] }
+
+function plan(keepsAccess: boolean, source: AccessState | undefined, ...others: AccessState[]) {
+  const facts = { local: { kind: 'empty' }, peers: [], name: 'a', peerUrls: [] }
+  const seed = { action: 'seed', source: 'snapshot' } as SeedPlan
+  const found = { source, others, unread: [], isAtEnd: false }
+  return planAccess(facts as unknown as RecoveryFacts, seed, found, keepsAccess) as SeedPlan
+}
+
+test('older copies give no all-clear, and nothing to keep', () => {
+  const states = [snapshot('source', 9), copy('x', 'older', 4, { revision: 3 })] as const
+  expect(plan(false, ...states).access.notes[0]).toContain('nothing newer')
+  expect(plan(true, ...states).reason).toContain('found no newer users')
+  expect(plan(true, states[0], copy('x', 'equal', 9)).action).toBe('seed')
+})
+
+test('a later decision to disable authentication is kept, and voids every token', () => {
+  const disabled = copy('x', 'last', 9, { isEnabled: false, revision: 6 })
+  const { keptAccess } = plan(true, copy('x', 'source', 3), copy('x', 'between', 5), disabled)
+  expect(keptAccess).toMatchObject({ isEnabled: false, revision: 1_000_006 })
+})
+
+test('a cluster that came back empty does not open the store', () => {
+  const [source, empty] = [copy('x', 'source', 3), copy('y', 'empty', 50, off)]
+  expect(plan(true, source, empty).reason).toContain('would turn authentication off')
+  expect(plan(false, source, empty).action).toBe('seed')
+  expect(plan(true, source, empty, copy('x', 'end', 9)).access.comparedWith).toBe('end')
+})
+
+test('a cluster without keys still counts if it requires a login', () => {
+  const { access } = plan(false, copy('x', 'source', 9, off), copy('y', 'fresh', 1))
+  expect(access.turnsAuthOff).toBe(true)
+  expect(access.notes.at(-1)).toContain('--keep-access')
+})
+
+test('a snapshot from before an earlier restore is not newer', () => {
+  const restored = copy('x', 'source', 1_000_000_003, { revision: 2 })
+  expect(plan(false, restored, snapshot('stale', 9)).access.comparedWith).toBeUndefined()
+})
+
+test('nothing is kept in place of a source that could not be compared', () => {
+  expect(plan(true, undefined, copy('x', 'local', 3)).action).toBe('reject')
+})
+
+test('a copy from before an automatic restore does not bring a removed user back', () => {
+  const restored = copy('x', 'source', 1_000_000_003, { revision: 6 })
+  restored.history.end.term += 100
+  const old = (given: Partial<AuthContents>) => copy('x', 'the old disk', 9, given)
+  const users = [...auth().users, user('eve')]
+  expect(plan(true, restored, old({ users })).reason).toContain('would widen access')
+  expect(plan(false, restored, old({ users })).access.notes.at(-1)).toContain('may be older')
+  expect(plan(true, restored, old({ users, revision: 7 })).keptAccess.users).toEqual(users)
+  expect(plan(true, restored, old({ users: [] })).keptAccess.users).toEqual([])
+})
