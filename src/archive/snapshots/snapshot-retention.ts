@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logging/logger.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
 import { findExpired, listBaseSnapshots, recordsName } from '../format/index.js'
 import { isAccessFailure, openObject } from '../target/index.js'
-import { type Lineage, mayContinue, readLineage } from './backup-lineage.js'
+import { type Fingerprint, mayContinue, readFingerprint } from './fingerprint.js'
 import { type Backup, listBackups, type SharedTarget } from './ownership.js'
 
 export interface SnapshotRetentionOptions extends SharedTarget {
@@ -154,13 +154,13 @@ export class SnapshotRetention {
     const { target, logger } = this.#options
     const older = saved.filter(({ snapshot }) => snapshot < newestName)
     if (older.length === 0) return saved
-    const newest = await this.#readLineage(newestName)
+    const newest = await this.#readFingerprint(newestName)
     if (newest === undefined) {
       throw new MetastoreError('backup-failed', `cannot read ${target.locate(newestName)}`)
     }
     const unrelated: Backup[] = []
     for (const backup of older) {
-      const earlier = await this.#readLineage(backup.snapshot)
+      const earlier = await this.#readFingerprint(backup.snapshot)
       if (earlier === undefined || mayContinue(earlier, newest)) continue
       // A reservation without its marker would look like a failed attempt.
       await this.#delete([...backup.reservations, ...backup.markers])
@@ -175,10 +175,10 @@ export class SnapshotRetention {
   }
 
   /** Returns undefined if the file is not a readable snapshot. A failed request proves nothing. */
-  #readLineage(name: string): Promise<Lineage | undefined> {
+  #readFingerprint(name: string): Promise<Fingerprint | undefined> {
     const { target, signal } = this.#options
     return openObject(target, name, { signal })
-      .then(readLineage)
+      .then(readFingerprint)
       .catch((error: unknown) => {
         signal.throwIfAborted()
         if (isAccessFailure(error)) throw error

@@ -38,7 +38,7 @@ import {
   type StartingPoint,
 } from './starting-point.js'
 import { TargetCalls } from './target-calls.js'
-import { isStranded, type Tenure, transition, type WriterState } from './writer-state.js'
+import { isOutrun, type Tenure, transition, type WriterState } from './writer-state.js'
 
 /**
  * - `writer`: keeps the archive up to date, and starts a period when necessary.
@@ -150,7 +150,7 @@ export class ArchiveWriter {
   set role(role: Role) {
     if (role === this.#role) return
     this.#role = role
-    if (isStranded(this.#state)) this.#enter({ ...this.#state, name: 'stranded' })
+    if (isOutrun(this.#state)) this.#enter({ ...this.#state, name: 'outrun' })
     this.#ended ??= this.#run()
     this.#sleep.abort(undefined)
   }
@@ -179,7 +179,7 @@ export class ArchiveWriter {
       lagMs: this.#lag.behindMs(index, clock.nowMs()),
       gaps: this.#gaps,
       failures: this.#failures,
-      stranded: isStranded(this.#state),
+      stranded: isOutrun(this.#state),
     })
   }
 
@@ -187,14 +187,14 @@ export class ArchiveWriter {
   follow({ archivedIndex: index, archivedRevision: revision }: ArchiveStatus): void {
     invariant(this.#role === 'standby', 'only a standby follows another writer')
     if (index > this.#archived.index) this.#archived = { index, revision }
-    if (isStranded(this.#state) && index > this.#state.endIndex) this.#enter({ name: 'detached' })
+    if (isOutrun(this.#state) && index > this.#state.endIndex) this.#enter({ name: 'detached' })
     this.#options.log.release(index)
   }
 
-  /** Lets a stranded writer start a new period, because no other member continues the last one. */
+  /** Lets an outrun writer start a new period, because no other member continues the last one. */
   allowGap(): void {
     const state = this.#state
-    if (isStranded(state) && state.name !== 'leaving-gap')
+    if (isOutrun(state) && state.name !== 'leaving-gap')
       this.#enter({ ...state, name: 'leaving-gap' })
   }
 
@@ -238,7 +238,7 @@ export class ArchiveWriter {
   /** Writes what is left and stops. Resolves at the first failure, or on {@link close}. */
   async drain(): Promise<void> {
     this.#isDraining = true
-    if (this.#state.name === 'waiting') this.#enter({ ...this.#state, name: 'stranded' })
+    if (this.#state.name === 'waiting') this.#enter({ ...this.#state, name: 'outrun' })
     this.#hurry(this.#options.log.last.index)
     await this.#ended
   }
@@ -343,7 +343,7 @@ export class ArchiveWriter {
     this.#options.log.release(run.position.index)
   }
 
-  /** Begins a tenure, unless a rescuer has nothing to add or a writer is stranded. */
+  /** Begins a tenure, unless a rescuer has nothing to add or a writer is outrun. */
   async #attach(): Promise<void> {
     const { log, clock, memberName: member, compress, runSegments } = this.#options
     const isWriter = this.#role === 'writer'
@@ -358,7 +358,7 @@ export class ArchiveWriter {
       return
     }
     if (start.kind === 'gap' && this.#state.name !== 'leaving-gap' && !this.#isDraining) {
-      const name = this.#role === 'writer' ? 'waiting' : 'stranded'
+      const name = this.#role === 'writer' ? 'waiting' : 'outrun'
       this.#enter({ name, endIndex: start.tip.position.index })
       this.#failuresInRow = 0
       return

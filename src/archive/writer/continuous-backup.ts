@@ -89,8 +89,8 @@ export class ContinuousBackup implements BaseArchive {
   #nextRetentionMs = Number.NEGATIVE_INFINITY
   #hadLeaderMs = 0
   #lackedWriterMs = 0
-  /** Since when this member has been stranded with no writer in sight. */
-  #strandedMs: number | undefined
+  /** Since when this member has been outrun with no writer in sight. */
+  #outrunMs: number | undefined
 
   constructor(options: ContinuousBackupOptions) {
     const logger = options.logger.with({ caller: 'archive/writer/continuous-backup.ts' })
@@ -272,8 +272,8 @@ export class ContinuousBackup implements BaseArchive {
     this.#confirmRecords(members, nodeId, nowMs)
     const current = currentWriter(members)
     if (isCandidate) this.#assist(members)
-    const isStranded = current === undefined && writer.status().stranded
-    this.#strandedMs = isStranded ? (this.#strandedMs ?? nowMs) : undefined
+    const isOutrun = current === undefined && writer.status().stranded
+    this.#outrunMs = isOutrun ? (this.#outrunMs ?? nowMs) : undefined
     if (current?.archive !== undefined && current.memberId !== nodeId) {
       writer.role = 'standby'
       writer.follow(current.archive)
@@ -287,8 +287,8 @@ export class ContinuousBackup implements BaseArchive {
     } else if (current !== undefined || isPreferred(nodeId, members)) writer.role = 'writer'
     // A failing writer keeps trying until its successor has taken over.
     else if (writer.role === 'rescuer') writer.role = 'standby'
-    if (this.#strandedMs === undefined || writer.role !== 'writer') return
-    if (nowMs - this.#strandedMs >= gapDelayMs(nodeId, members)) writer.allowGap()
+    if (this.#outrunMs === undefined || writer.role !== 'writer') return
+    if (nowMs - this.#outrunMs >= gapDelayMs(nodeId, members)) writer.allowGap()
   }
 
   #retainIfDue(origin: Origin): void {

@@ -47,7 +47,7 @@ export function isPreferred(
 }
 
 /**
- * How long a stranded member waits for another writer before it leaves a gap. One member goes first,
+ * How long an outrun member waits for another writer before it leaves a gap. One member goes first,
  * so that a gap costs one snapshot. The others follow only in case it cannot write.
  */
 export function gapDelayMs(memberId: bigint, members: readonly MemberStatus[]): number {

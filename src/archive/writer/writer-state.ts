@@ -20,8 +20,8 @@ export interface Tenure {
 }
 
 /** This member's log does not reach back to the archive's end. */
-interface Stranded {
-  readonly name: 'stranded' | 'waiting' | 'leaving-gap'
+interface Outrun {
+  readonly name: 'outrun' | 'waiting' | 'leaving-gap'
   readonly endIndex: number
 }
 
@@ -29,17 +29,17 @@ interface Stranded {
 export type WriterState =
   | { readonly name: 'detached' }
   | { readonly name: 'attached'; readonly tenure: Tenure }
-  | Stranded
+  | Outrun
 
 const successors: Record<WriterState['name'], readonly WriterState['name'][]> = {
-  detached: ['attached', 'waiting', 'stranded'],
+  detached: ['attached', 'waiting', 'outrun'],
   attached: ['detached'],
-  waiting: ['stranded', 'leaving-gap'],
-  stranded: ['attached', 'waiting', 'stranded', 'leaving-gap', 'detached'],
-  'leaving-gap': ['attached', 'stranded'],
+  waiting: ['outrun', 'leaving-gap'],
+  outrun: ['attached', 'waiting', 'outrun', 'leaving-gap', 'detached'],
+  'leaving-gap': ['attached', 'outrun'],
 }
 
-export function isStranded(state: WriterState): state is Stranded {
+export function isOutrun(state: WriterState): state is Outrun {
   return 'endIndex' in state
 }
 

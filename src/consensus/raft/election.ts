@@ -20,7 +20,7 @@ export function campaign(member: RaftState): void {
 export function reportDown(member: RaftState, id: MemberId): number | undefined {
   if (!member.preVote || member.role !== 'follower' || member.leaderId !== id) return undefined
   member.beginFailover()
-  const voters = votersOf(member)
+  const voters = voterIdsOf(member)
   if (!voters.has(member.id)) return undefined
   return [...voters].filter((voter) => voter !== id && voter < member.id).length
 }
@@ -157,7 +157,7 @@ function mayCampaign(member: RaftState): boolean {
 /** The candidate sends its own vote as a message, so that it is counted only once durable. */
 function requestVotes(member: RaftState, transfer: boolean): void {
   member.becomeCandidate()
-  for (const voter of votersOf(member)) {
+  for (const voter of voterIdsOf(member)) {
     if (voter === member.id) sendVote(member, voter, true)
     else member.outbox.send({ ...requestTo(voter, member), type: 'vote-request', transfer })
   }
@@ -166,7 +166,7 @@ function requestVotes(member: RaftState, transfer: boolean): void {
 function requestPreVotes(member: RaftState): void {
   member.becomePreCandidate()
   member.recordVote(member.id, true)
-  for (const voter of votersOf(member)) {
+  for (const voter of voterIdsOf(member)) {
     if (voter === member.id) continue
     member.outbox.send({ ...requestTo(voter, member), type: 'pre-vote-request' })
   }
@@ -195,7 +195,7 @@ function becomeLeader(member: RaftState): void {
   })
 }
 
-function votersOf(member: RaftState): Set<MemberId> {
+function voterIdsOf(member: RaftState): Set<MemberId> {
   const { voters, votersOutgoing } = member.configuration
   return new Set([...voters, ...votersOutgoing])
 }

@@ -17,7 +17,7 @@ import { isAt } from '../../base/network/peer-address.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { ArchiveFacts } from '../../member/decide/facts.js'
-import { votersOf } from '../../member/decide/find-members.js'
+import { startedVotersOf } from '../../member/decide/find-members.js'
 import type { OpenedData } from '../../member/open/open-data.js'
 import type { AppliedLog } from '../../store/index.js'
 import { recordsPathOf } from '../../topics/backup/index.js'
@@ -175,7 +175,7 @@ export class RecoveryCheck {
     if (isWriter) return describeVoters(members) === this.#archivedVoters
     const { initialCluster } = this.#data.configuration
     const urls = [...members, ...initialCluster].flatMap(({ peerUrls }) => peerUrls)
-    const voters = votersOf(this.#log.membership.members)
+    const voters = startedVotersOf(this.#log.membership.members)
     return kind === 'unreachable' || voters.every((each) => isAt(each, urls))
   }
 
@@ -206,7 +206,7 @@ export class RecoveryCheck {
 }
 
 function describeVoters(members: readonly ArchivedMember[]): string {
-  return votersOf(members)
+  return startedVotersOf(members)
     .map(({ id, peerUrls }) => `${id}=${peerUrls}`)
     .sort()
     .join(' ')

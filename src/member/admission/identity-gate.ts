@@ -244,7 +244,7 @@ export class IdentityGate implements Gate {
 
   async #introductionFor(peer: bigint): Promise<Introduction> {
     const store = this.#openStore()
-    const voters = (await votersOf(store)).map((memberId) => ({ memberId }))
+    const voters = (await voterIdsOf(store)).map((memberId) => ({ memberId }))
     const own = this.directory.standing
     const { revision, lastWriteMs } = store.recorded
     return Introduction.create({
@@ -308,7 +308,7 @@ export class IdentityGate implements Gate {
       peerId: toHexId(id),
     })
     const store = this.#openStore()
-    const voters = await votersOf(store)
+    const voters = await voterIdsOf(store)
     // A removed member has no say, as after --force-new-cluster.
     const foreign = new Map([...this.#foreign].filter(([each]) => !store.wasRemoved(each)))
     const ids = new Set(foreign.keys())
@@ -331,6 +331,6 @@ export class IdentityGate implements Gate {
   }
 }
 
-async function votersOf(store: IdentityStore): Promise<bigint[]> {
+async function voterIdsOf(store: IdentityStore): Promise<bigint[]> {
   return (await store.members()).flatMap(({ id, isLearner }) => (isLearner ? [] : [id]))
 }

@@ -98,6 +98,6 @@ export function haveAllResponded(facts: StartFacts): boolean {
 }
 
 /** A member without a name has never started. */
-export function votersOf(members: readonly ArchivedMember[]): ArchivedMember[] {
+export function startedVotersOf(members: readonly ArchivedMember[]): ArchivedMember[] {
   return members.filter(({ isLearner, name }) => !isLearner && name !== '')
 }

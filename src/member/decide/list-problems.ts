@@ -4,7 +4,7 @@ import { isAt } from '../../base/network/peer-address.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import type { ArchiveFacts, PeerFacts, StartFacts } from './facts.js'
-import { peersToAsk, votersOf } from './find-members.js'
+import { peersToAsk, startedVotersOf } from './find-members.js'
 import { mayRestore } from './plan-loading.js'
 import { planStart } from './plan-start.js'
 
@@ -15,7 +15,7 @@ export function listProblems(
   clusterId: bigint,
 ): Problem[] {
   if (flags.discovery !== undefined) return []
-  const voters = votersOf(members)
+  const voters = startedVotersOf(members)
   const report = (outcome: string) => [
     problem('initial-cluster-outdated', `without its data, member ${flags.name} ${outcome}`),
   ]
@@ -34,9 +34,9 @@ export function listProblems(
     return report('could start a second cluster')
   }
   const asked = [...facts.peers.keys()]
-  const isStranded =
+  const isCutOff =
     flags.autoReplace && !flags.backups?.continuous && !members.some((each) => isAt(each, asked))
-  return isStranded ? report('would not find its cluster') : []
+  return isCutOff ? report('would not find its cluster') : []
 }
 
 /** The archive's members are empty too, and leave the restore to this one. No other peer ever responds. */

@@ -19,7 +19,7 @@ import {
   findSelf,
   listedPeers,
   peersToAsk,
-  votersOf,
+  startedVotersOf,
 } from './find-members.js'
 import { reject, type StartPlan, type Wait } from './start-plan.js'
 
@@ -60,7 +60,7 @@ export function planRestore(facts: StartFacts): StartPlan {
     const hint = 'check --backup-directory and its credentials'
     return { kind: 'wait', reason, missing: [archive.error.message], hint }
   }
-  const voters = votersOf(archive.members)
+  const voters = startedVotersOf(archive.members)
   const members = membersToRestore(facts, voters)
   const self = findSelf(flags, members)
   if (archive.kind !== 'restorable' || self === undefined) {

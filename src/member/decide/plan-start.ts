@@ -18,7 +18,7 @@ import {
   peersToAsk,
   peersWithData,
   selfAt,
-  votersOf,
+  startedVotersOf,
 } from './find-members.js'
 import { awaitBootstrap, bootstrapFlags, planLaterJoin } from './plan-later.js'
 import {
@@ -192,7 +192,7 @@ function planCreation(facts: StartFacts): StartPlan {
   }
   if (loss) return reject(loss)
   if (initialClusterState === 'existing') return reject(noPeersError())
-  const voters = votersOf(facts.archive.members)
+  const voters = startedVotersOf(facts.archive.members)
   if (
     findSelf(flags, voters) &&
     majorityOf(flags.initialCluster.length) < majorityOf(voters.length)

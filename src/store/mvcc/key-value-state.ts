@@ -19,10 +19,10 @@ import { PrefixReservation } from './prefix-reservation.js'
 import type { ByteShare } from './reads/byte-budget.js'
 import { CommittedReader } from './reads/committed-reader.js'
 import {
-  type History,
   type HistoryChunk,
   type HistoryReadOptions,
   type HistoryScan,
+  type KeyHistory,
   readHistory,
   scanHistory,
 } from './reads/history.js'
@@ -101,7 +101,7 @@ const defaultRowCacheBytes = 64 * 1024 * 1024
  * The replicated state machine. `apply` stages an entry's changes and `commit` publishes them
  * atomically. Readers see only committed state.
  */
-export class KeyValueState implements History, SweepTarget {
+export class KeyValueState implements KeyHistory, SweepTarget {
   readonly leases = new LeaseTable()
   readonly alarms = new AlarmTable()
   readonly auth = new AuthTable(() => this.#index.attached)

@@ -2,7 +2,7 @@ import { fromByteString } from '../../base/encoding/bytes.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
-import type { History, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
+import type { KeyHistory, HistoryChunk, RevisionEvents } from '../mvcc/reads/history.js'
 import { EventBatch, memoryBytesOf } from './event-batch.js'
 import { type ChunkContents, EventChunk, type EventChunkOptions } from './event-chunk.js'
 import { KeySelection } from './key-selection.js'
@@ -31,7 +31,7 @@ const maxLiveBytes = 1024 * 1024
 const maxSeparateRevisions = 1000
 
 export interface UnsyncedWatchersOptions extends EventChunkOptions {
-  readonly history: History
+  readonly history: KeyHistory
   readonly clock: Clock
   /** The last revision that was published. */
   readonly publishedRevision: () => number

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { ResponseHeader } from '../../wire/index.js'
 import type { KeySet } from '../mvcc/key-set.js'
-import type { History, RevisionEvents } from '../mvcc/reads/history.js'
+import type { KeyHistory, RevisionEvents } from '../mvcc/reads/history.js'
 import { TurnBudget } from './event-batch.js'
 import { SyncedWatchers } from './synced-watchers.js'
 import { UnsyncedWatchers } from './unsynced-watchers.js'
@@ -38,7 +38,7 @@ interface PublishedEvents extends RevisionEvents {
 
 export interface WatchHubOptions {
   /** Its existing revisions are treated as already published. */
-  readonly history: History
+  readonly history: KeyHistory
   readonly clock: Clock
   /** Returns the header for responses. The hub sets its revision. */
   readonly header: () => ResponseHeader

@@ -78,13 +78,13 @@ async function restart(
 ): Promise<void> {
   const { broker } = parts
   const hosts = hostsOf(topic, partition)
-  const survivors = broker.stranded.survivorsOf(topic, partition)
+  const survivors = broker.quorumless.survivorsOf(topic, partition)
   const running = survivors.filter((id) => broker.reaches(id))
   const damaged = lost.find(({ brokerId }) => survivors.includes(brokerId))?.brokerId
   // Only the Raft logs of the survivors show for certain whether they can do without the others.
   const asked = damaged ?? (survivors.length < hosts.length ? running[0] : undefined)
   if (survivors.length === 0) {
-    await broker.stranded.restartFrom(emptiestBroker(parts, what), topic, partition, signal)
+    await broker.quorumless.restartFrom(emptiestBroker(parts, what), topic, partition, signal)
   } else if (asked === undefined || !(await accepts(asked, topic, partition, broker, signal))) {
     const advice =
       running.length === survivors.length

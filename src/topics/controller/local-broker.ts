@@ -27,8 +27,8 @@ import { Heartbeat } from './health/heartbeat.js'
 import { acceptLocalLoss, impairmentOf } from './health/impairments.js'
 import { Metadata } from './metadata/metadata.js'
 import { partitionOf, topicIdOf } from './metadata/metadata-schema.js'
+import { QuorumlessPartitions } from './placement/quorumless-partitions.js'
 import { Reconciler } from './placement/reconciler.js'
-import { StrandedPartitions } from './placement/stranded-partitions.js'
 import { Coordinator } from './recovery/coordinator.js'
 import { HeldPartitions } from './recovery/held-partitions.js'
 import type { RecoverySources } from './recovery/sources.js'
@@ -64,7 +64,7 @@ export class LocalBroker {
   readonly groups: PartitionGroups
   readonly reconciler: Reconciler
   readonly health: HealthMonitor
-  readonly stranded: StrandedPartitions
+  readonly quorumless: QuorumlessPartitions
   readonly held: HeldPartitions
   readonly coordinator: Coordinator
   readonly archiveFlush: ArchiveFlush
@@ -97,9 +97,9 @@ export class LocalBroker {
     this.held = held
     this.archiveFlush = new ArchiveFlush({ ...options, metadata, reaches, ask })
     const isHeld = (id: bigint) => held.has(id)
-    this.stranded = new StrandedPartitions({ ...options, metadata, isHeld })
+    this.quorumless = new QuorumlessPartitions({ ...options, metadata, isHeld })
     this.health = new HealthMonitor({
-      stranded: this.stranded,
+      quorumless: this.quorumless,
       memberId,
       store,
       groups,
@@ -126,7 +126,7 @@ export class LocalBroker {
       ...options,
       metadata,
       held,
-      stranded: this.stranded,
+      quorumless: this.quorumless,
       reaches,
       ask,
       onSeeded: () => this.reconciler.compareHeld(),
@@ -187,7 +187,7 @@ export class LocalBroker {
   /** Goes offline and stops all partitions, keeping their data. Idempotent. */
   async close(): Promise<void> {
     await this.health.close()
-    await this.stranded.close()
+    await this.quorumless.close()
     await this.coordinator.close()
     await this.held.close()
     await this.#heartbeat.close()
@@ -287,7 +287,9 @@ export class LocalBroker {
     else if (request.resume !== undefined) await this.held.resume(request.resume, signal)
     else if (request.archive !== undefined) await this.archiveFlush.here(request.archive, signal)
     else if (request.acceptLoss !== undefined) {
-      await acceptLocalLoss(this.#context, groupId, () => this.stranded.acceptLoss(groupId, signal))
+      await acceptLocalLoss(this.#context, groupId, () =>
+        this.quorumless.acceptLoss(groupId, signal),
+      )
     } else if (started !== undefined) {
       await reconciler.started(started.topicId, started.revision, signal)
     } else if (stopped !== undefined) {

@@ -244,7 +244,7 @@ export class Topics {
   /** Whether a forced start has yet to claim or hold this member's partitions. */
   async isForcing(): Promise<boolean> {
     const work = await this.#work?.catch(() => undefined)
-    return work?.broker.stranded.isForcing === true || work?.broker.held.isSeeding === true
+    return work?.broker.quorumless.isForcing === true || work?.broker.held.isSeeding === true
   }
 
   /** Takes this broker offline and stops its partitions. Idempotent. */

@@ -14,6 +14,7 @@ import { PartitionSpace, type PartitionSpaceOptions } from './partition-space.js
 import { heartbeatGroupId, Presence } from './presence.js'
 import type { ExportRange } from './records/record-export.js'
 import type { ReadLimits, Retention } from './records/record-store.js'
+import type { Seed } from './recovery/quorumless.js'
 import { Rebuild } from './recovery/rebuild.js'
 import type { RebuildSources } from './recovery/rebuild-plan.js'
 import type { ReplicaCopy } from './recovery/replica-copy.js'
@@ -23,7 +24,6 @@ import {
   type RecordSource,
   type RestoredReplica,
 } from './recovery/restored-replicas.js'
-import type { Seed } from './recovery/stranded.js'
 import { maxTransfers } from './replica/catch-up.js'
 import { Replica } from './replica/replica.js'
 import type { AppendOptions, ReadOptions } from './replica/replica-options.js'

@@ -7,11 +7,11 @@ const walk = (path: string) =>
     .map((name) => ({ name }))
     .reduce(transition)
 
-test('a stranded writer starts a new period once it may leave a gap', () => {
+test('an outrun writer starts a new period once it may leave a gap', () => {
   expect(walk('detached waiting leaving-gap attached detached')).toEqual({ name: 'detached' })
 })
 
-test.each(['detached leaving-gap', 'waiting attached', 'attached attached', 'attached stranded'])(
+test.each(['detached leaving-gap', 'waiting attached', 'attached attached', 'attached outrun'])(
   'the transition %s violates an invariant',
   (path) => {
     expect(() => walk(path)).toThrow(`cannot go from ${path.replace(' ', ' to ')}`)

@@ -3,11 +3,11 @@ import type { Target } from '../../target/index.js'
 import { abandonedKey } from '../files/abandoned.js'
 import { claimKey, type RecoveryClaim, readClaim } from '../files/claim.js'
 import { type CurrentRecord, currentKey, readCurrent } from '../files/current.js'
-import { type Lineage, readLineage, timelineLineageKey } from '../files/lineage.js'
+import { type TimelineLineage, readLineage, timelineLineageKey } from '../files/lineage.js'
 import type { BaseManifest } from '../files/manifests.js'
 import { archiveFolder, snapshotDateMs } from '../files/names.js'
 import type { Position } from '../files/position.js'
-import { type Contents, contentsOf, findHistories, type History } from './histories.js'
+import { type Contents, contentsOf, findHistories, type WriterSet } from './histories.js'
 import { type ArchiveContents, ArchiveReader, type Listing, type Stretch } from './survey.js'
 import { skippingUnreadable, type Unreadable } from './unreadable.js'
 
@@ -39,9 +39,9 @@ export interface Timeline {
   readonly end: Position
   readonly stretches: readonly Stretch[]
   /** Its writers, if the timeline has forked. */
-  readonly fork?: History | undefined
+  readonly fork?: WriterSet | undefined
   /** Undefined unless a parent is recorded. */
-  readonly lineage?: Lineage | undefined
+  readonly lineage?: TimelineLineage | undefined
   /** Set if it has the mark of an abandoned timeline, which may be void. */
   readonly isMarked?: true
   /** Set if one of its files could not be read, so that it may hold more than is shown. */
@@ -150,7 +150,7 @@ export function startMsOf({ periods, end }: Timeline): number {
 }
 
 /** A writer that only this fork has in full: its earliest ancestor, so that takeovers keep the name. */
-function forkName(history: History, all: readonly History[]): string {
+function forkName(history: WriterSet, all: readonly WriterSet[]): string {
   const others = all.filter((other) => other !== history)
   const sharedIndex = (writer: string) =>
     Math.max(...others.map((other) => other.get(writer)?.index ?? -1))

@@ -4,7 +4,7 @@ import type { ArchiveSegment } from '../files/segment.js'
 import type { ArchiveContents, ArchiveReader, Stretch } from './survey.js'
 
 /** The writers that share a history, each with the last position at which it is known to. */
-export type History = ReadonlyMap<string, Position>
+export type WriterSet = ReadonlyMap<string, Position>
 
 /** What some writers have archived of one history. */
 export interface Contents {
@@ -25,7 +25,7 @@ const endless: Position = { index: Number.POSITIVE_INFINITY, term: 0, revision: 
 export async function findHistories(
   reader: ArchiveReader,
   survey: ArchiveContents,
-): Promise<History[]> {
+): Promise<WriterSet[]> {
   const histories: Map<string, Position>[] = []
   for (const { writer, own, end } of writersOf(survey)) {
     let isPlaced = false
@@ -42,7 +42,7 @@ export async function findHistories(
 }
 
 /** The part of a writer's history that the parents in run manifests prove. */
-export function ancestryOf(survey: ArchiveContents, writer: string): History {
+export function ancestryOf(survey: ArchiveContents, writer: string): WriterSet {
   return join(survey, new Map(), writer)
 }
 
@@ -61,11 +61,11 @@ export function writersOf(
 }
 
 /** Whether a writer's entry at `index` is part of the history. */
-export function includes(history: History, writer: string, index: number): boolean {
+export function includes(history: WriterSet, writer: string, index: number): boolean {
   return index <= (history.get(writer)?.index ?? -1)
 }
 
-export function contentsOf(survey: ArchiveContents, history: History): Contents {
+export function contentsOf(survey: ArchiveContents, history: WriterSet): Contents {
   const holds = (writer: string, index: number) => includes(history, writer, index)
   const stretches = survey.stretches
     .filter(({ run, afterIndex }) => holds(run.writer, afterIndex + 1))

@@ -1,7 +1,7 @@
 import type { Target } from '../../target/index.js'
 import { type Abandonment, readAbandoned } from '../files/abandoned.js'
 import type { RecoveryClaim } from '../files/claim.js'
-import type { Lineage } from '../files/lineage.js'
+import type { TimelineLineage } from '../files/lineage.js'
 import { snapshotDateMs } from '../files/names.js'
 import { type Catalogue, startMsOf, type Timeline } from './catalogue.js'
 
@@ -142,7 +142,7 @@ export function succeeds({ periods, lineage }: Timeline, id: string): boolean {
 }
 
 /** The lineage of a cluster that is restored from `parent` now. */
-export function lineageFrom({ timelines }: Catalogue, parent: Timeline): Lineage {
+export function lineageFrom({ timelines }: Catalogue, parent: Timeline): TimelineLineage {
   const families = timelines.map((each) => [unforkedId(each), ...(each.lineage?.supersedes ?? [])])
   const related = new Set([unforkedId(parent)])
   // The iteration also visits what it adds.

@@ -5,8 +5,8 @@ import {
   ancestryOf,
   contentsOf,
   findHistories,
-  type History,
   includes,
+  type WriterSet,
   writersOf,
 } from '../catalogue/histories.js'
 import { findMemberLists } from '../catalogue/member-lists.js'
@@ -115,7 +115,7 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
 /** Deletes the lists that had been replaced by the time of the anchor, unless `others` share them. */
 async function trimMemberLists(
   { timeline, position }: BaseManifest,
-  others: readonly History[],
+  others: readonly WriterSet[],
   { target, signal }: RetentionOptions,
 ): Promise<void> {
   const earlier = (await findMemberLists(target, timeline, signal)).filter(
@@ -129,14 +129,14 @@ async function trimMemberLists(
 }
 
 /** The entry whose segment shows that `fork` differs. Without it, the two would be merged. */
-function lastOverlap(survey: ArchiveContents, history: History, fork: History): number {
+function lastOverlap(survey: ArchiveContents, history: WriterSet, fork: WriterSet): number {
   const end = contentsOf(survey, fork).positions.at(-1)?.index ?? 0
   return contentsOf(survey, history)
     .stretches.filter(({ afterIndex }) => afterIndex < end)
     .reduce((index, { last }) => Math.max(index, Math.min(last.index, end)), 0)
 }
 
-function isWhole(history: History, survey: ArchiveContents, { writer }: Origin): boolean {
+function isWhole(history: WriterSet, survey: ArchiveContents, { writer }: Origin): boolean {
   const end = writersOf(survey).find((each) => each.writer === writer)?.end
   return end !== undefined && includes(history, writer, end.index)
 }
@@ -145,7 +145,7 @@ function isWhole(history: History, survey: ArchiveContents, { writer }: Origin):
  * A clone of the cluster that is far behind in the log looks like an earlier period, except that
  * its files are newer than the anchor.
  */
-function clones(survey: ArchiveContents, origin: Origin, anchor: BaseManifest): History[] {
+function clones(survey: ArchiveContents, origin: Origin, anchor: BaseManifest): WriterSet[] {
   const ancestry = ancestryOf(survey, origin.writer)
   return writersOf(survey)
     .filter(({ writer, own, end }) => {

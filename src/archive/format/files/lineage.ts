@@ -7,7 +7,7 @@ import { maxManifestHeaderBytes } from './manifests.js'
 import { archiveFolder } from './names.js'
 
 /** Where a timeline comes from. The IDs never name a fork. */
-export interface Lineage {
+export interface TimelineLineage {
   /** The timeline whose state it began with. Empty if that came from outside the archive. */
   readonly parent: string
   /** The timelines whose place it was started to take. */
@@ -59,7 +59,7 @@ export async function listRestores(target: Target, signal?: AbortSignal): Promis
 export function writeLineage(
   target: Target,
   key: string,
-  { parent, supersedes, contests, startMs }: Lineage,
+  { parent, supersedes, contests, startMs }: TimelineLineage,
   signal?: AbortSignal,
 ): Promise<void> {
   const header = {
@@ -81,7 +81,7 @@ export async function readLineage(
   target: Target,
   key: string,
   signal?: AbortSignal,
-): Promise<Lineage | undefined> {
+): Promise<TimelineLineage | undefined> {
   try {
     const bytes = await target.get(key, { length: maxManifestHeaderBytes, signal })
     return openHeader('archiveLineage', { key, bytes }, lineageSchema)

@@ -30,10 +30,10 @@ export function isSameHistory(a: Extent, b: Extent): boolean {
   return isRelated(a, b) && (!isKnown || a.forkId === b.forkId)
 }
 
-type Lineage = Pick<History, 'origins' | 'ancestry'>
+type Descent = Pick<History, 'origins' | 'ancestry'>
 
 /** Whether a later recovery, one of `forks`, has taken the place of a history or of one that it descends from. */
-export function isReplaced(own: Lineage, forks: Ancestry): boolean {
+export function isReplaced(own: Descent, forks: Ancestry): boolean {
   const sinceMs = own.ancestry?.at(-1)?.dateMs ?? 0
   const names = namesOf(own)
   return forks.some(
@@ -42,7 +42,7 @@ export function isReplaced(own: Lineage, forks: Ancestry): boolean {
 }
 
 /** The names by which a fork can replace a history. */
-export function namesOf({ origins, ancestry = [] }: Lineage): string[] {
+export function namesOf({ origins, ancestry = [] }: Descent): string[] {
   return [...origins, ...ancestry.flatMap(({ id, parent }) => [id, ...parent.origins])]
 }
 
@@ -57,6 +57,6 @@ export function extentOf({ ancestry: _, ...extent }: History): Extent {
 }
 
 /** The ancestry of the history that `fork` begins. */
-export function ancestryAfter({ ancestry = [] }: Lineage, fork: Fork): Ancestry {
+export function ancestryAfter({ ancestry = [] }: Descent, fork: Fork): Ancestry {
   return [...ancestry, fork].slice(-maxForks)
 }

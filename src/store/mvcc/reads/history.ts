@@ -38,7 +38,7 @@ export interface HistoryChunk {
 }
 
 /** The uncompacted event history. */
-export interface History {
+export interface KeyHistory {
   /** The current revision; the last one whose events can be read. */
   readonly revision: number
   /** -1 if never compacted. */
@@ -60,7 +60,7 @@ export interface History {
   lastChange(key: Uint8Array, revision: number): number
 }
 
-/** Reads historical events from change rows; see {@link History.read}. */
+/** Reads historical events from change rows; see {@link KeyHistory.read}. */
 export async function readHistory(
   reader: CommittedReader,
   compactedRevision: number,
@@ -113,7 +113,7 @@ export interface HistoryScan {
 /**
  * Visits the events from `fromRevision` to `toRevision` in order, without `prevKv`, until `visit`
  * returns false. Memory use is independent of revision size.
- * @throws see {@link History.read}
+ * @throws see {@link KeyHistory.read}
  */
 export async function scanHistory(
   reader: CommittedReader,

@@ -11,7 +11,7 @@ import {
 import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
-import type { StrandedPartitions } from '../placement/stranded-partitions.js'
+import type { QuorumlessPartitions } from '../placement/quorumless-partitions.js'
 import { within } from '../within.js'
 import { logConditions } from './condition-log.js'
 import { HealthLog, type HealthSummary } from './health-log.js'
@@ -33,7 +33,7 @@ export interface HealthMonitorOptions
   extends BrokerPeers,
     Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'logger'> {
   readonly metadata: Metadata
-  readonly stranded: Pick<StrandedPartitions, 'needsOperator' | 'survivorsOf'>
+  readonly quorumless: Pick<QuorumlessPartitions, 'needsOperator' | 'survivorsOf'>
 }
 
 interface Report {
@@ -105,7 +105,7 @@ export class HealthMonitor {
    * @throws MetastoreError `partition-data-lost`
    */
   async requireNotLost(name: string, partition: number, signal: CancelSignal): Promise<void> {
-    const { metadata, store, stranded, reaches } = this.#options
+    const { metadata, store, quorumless, reaches } = this.#options
     const topic = metadata.topics.get(name)
     if (topic === undefined) return
     this.#refreshLocal()
@@ -114,7 +114,7 @@ export class HealthMonitor {
     if (lost === undefined) return
     const members = await store.members()
     const nameOf = (id: bigint) => members.find((each) => each.id === id)?.name || toHexId(id)
-    const down = stranded
+    const down = quorumless
       .survivorsOf(topic, partition)
       .filter((id) => !reaches(id))
       .map(nameOf)
@@ -241,9 +241,9 @@ export class HealthMonitor {
     partition: number,
     reported: readonly ImpairedReplica[],
   ): ImpairedReplica[] {
-    const { stranded, reaches } = this.#options
-    if (!stranded.needsOperator(topic, partition)) return []
-    const survivors = stranded.survivorsOf(topic, partition)
+    const { quorumless, reaches } = this.#options
+    if (!quorumless.needsOperator(topic, partition)) return []
+    const survivors = quorumless.survivorsOf(topic, partition)
     if (survivors.length > 0 && !survivors.some(reaches)) return []
     if (reported.some(({ condition }) => condition === 'rebuilding')) return []
     const removed = hostsOf(topic, partition).filter((id) => !survivors.includes(id))

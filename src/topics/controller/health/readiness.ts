@@ -52,7 +52,7 @@ export class Readiness {
   async obstacle(): Promise<string | undefined> {
     const { clock, broker } = this.#options
     // A restart without `--force-new-cluster` would leave the rest to accept-loss.
-    if (broker.stranded.isForcing) return stillStarting
+    if (broker.quorumless.isForcing) return stillStarting
     const mayWait = this.#mayAwaitMoves || this.#mayAwaitGrowth || this.#unverified.size > 0
     if (!mayWait) return undefined
     let count = 0

@@ -11,7 +11,7 @@ import type { Hold } from '../metadata/lineage.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { groupIdOf, partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
 import { readStandings, type Standing } from '../metadata/standings.js'
-import type { StrandedPartitions } from '../placement/stranded-partitions.js'
+import type { QuorumlessPartitions } from '../placement/quorumless-partitions.js'
 import { within } from '../within.js'
 import { awaitedMachines, bestCopy, isVouched } from './choose-source.js'
 import type { HeldPartitions } from './held-partitions.js'
@@ -33,7 +33,7 @@ interface CoordinatorOptions extends BrokerPeers, BrokerContext {
   readonly metadata: Metadata
   readonly sources: RecoverySources
   readonly held: HeldPartitions
-  readonly stranded: Pick<StrandedPartitions, 'needsOperator'>
+  readonly quorumless: Pick<QuorumlessPartitions, 'needsOperator'>
   readonly onSeeded: () => void
 }
 
@@ -102,17 +102,17 @@ export class Coordinator {
     const holds = [...metadata.holds.keys()].filter((id) => metadata.topicWithId(topicIdOf(id)))
     if (holds.length === 0) this.#waits.clear()
     for (const [id, atMs] of this.#retryAtMs) if (atMs <= clock.nowMs()) this.#retryAtMs.delete(id)
-    const ids = [...holds.filter((id) => !this.#retryAtMs.has(id)), ...this.#strandedGroups()]
+    const ids = [...holds.filter((id) => !this.#retryAtMs.has(id)), ...this.#quorumlessGroups()]
     for (let first = 0; first < ids.length; first += maxAsked)
       await this.#decide(ids.slice(first, first + maxAsked), signal)
   }
 
-  #strandedGroups(): bigint[] {
-    const { metadata, store, stranded } = this.#options
+  #quorumlessGroups(): bigint[] {
+    const { metadata, store, quorumless } = this.#options
     if (![...metadata.brokers].some((id) => store.wasRemoved(id))) return []
     return [...metadata.topics.values()].flatMap((topic) =>
       [...topic.partitions.keys()].flatMap((each) =>
-        stranded.needsOperator(topic, each) ? groupIdOf(topic.id, each) : [],
+        quorumless.needsOperator(topic, each) ? groupIdOf(topic.id, each) : [],
       ),
     )
   }

@@ -16,6 +16,7 @@ import type { Replica } from '../replica/replica.js'
 import type { PartitionStatus, ReplicaCondition } from '../status.js'
 import type { PartitionStorage, StoredReplica } from '../storage.js'
 import { allBatchesOf, decodeBatchRequest, RemainsServer } from './batch-requests.js'
+import type { Seed } from './quorumless.js'
 import {
   donorsFor,
   findSources,
@@ -37,7 +38,6 @@ import {
   survey,
 } from './replica-reports.js'
 import type { Remains } from './salvage.js'
-import type { Seed } from './stranded.js'
 
 const surveyMs = 2_000
 /** The pause between surveys doubles from the first value to the second. */

@@ -4,8 +4,8 @@ import type { ReadyLoop } from '../../../consensus/driver/ready-loop.js'
 import type { Configuration, MemberId, Raft } from '../../../consensus/raft/index.js'
 import type { Records } from '../records/records.js'
 import type { Integrity } from '../recovery/integrity.js'
+import { intactSeed, type Seed, takeoverRequest } from '../recovery/quorumless.js'
 import { survey } from '../recovery/replica-reports.js'
-import { intactSeed, type Seed, takeoverRequest } from '../recovery/stranded.js'
 
 const timeoutMs = 2_000
 

@@ -12,7 +12,7 @@ import {
 import { firstTermOf, hasQuorum, planRestart } from './rebuild-plan.js'
 import type { ReplicaReport, Reports } from './replica-reports.js'
 
-/** Stands in for the leader that a stranded group cannot elect. Responses to it are dropped. */
+/** Stands in for the leader that a quorumless group cannot elect. Responses to it are dropped. */
 const absentLeader = 0xffff_ffff_ffff_ffffn
 
 /** The replica that a partition would restart from. */
@@ -22,8 +22,8 @@ export interface Seed {
   readonly configurations: readonly Configuration[]
 }
 
-/** A group is stranded if the members that survive can never form a quorum. */
-export function isStranded(
+/** A group is quorumless if the members that survive can never form a quorum. */
+export function isQuorumless(
   configurations: readonly Configuration[],
   survivors: readonly MemberId[],
 ): boolean {

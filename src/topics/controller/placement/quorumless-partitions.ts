@@ -4,7 +4,7 @@ import { essentialTopicController, program } from '../../../base/caller.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { Logger } from '../../../base/logging/logger.js'
 import { isMajority } from '../../../base/majority.js'
-import { isInEveryQuorum, isStranded, type Seed } from '../../partitions/recovery/stranded.js'
+import { isInEveryQuorum, isQuorumless, type Seed } from '../../partitions/recovery/quorumless.js'
 import { startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
@@ -20,7 +20,7 @@ import {
 } from '../metadata/metadata-schema.js'
 import { ReplicaLimits } from './replica-limits.js'
 
-interface StrandedPartitionsOptions extends Omit<BrokerContext, 'counts'> {
+interface QuorumlessPartitionsOptions extends Omit<BrokerContext, 'counts'> {
   readonly metadata: Metadata
   /** A held partition is left to the recovery. */
   readonly isHeld: (id: bigint) => boolean
@@ -31,18 +31,18 @@ interface StrandedPartitionsOptions extends Omit<BrokerContext, 'counts'> {
  * crash. The metadata first names one survivor as the only replica. That broker then takes over the
  * Raft group, and moves add the other replicas back.
  */
-export class StrandedPartitions {
-  readonly #options: StrandedPartitionsOptions
+export class QuorumlessPartitions {
+  readonly #options: QuorumlessPartitionsOptions
   readonly #logger: Logger
   readonly #limits: ReplicaLimits
   readonly #job: Job
   #isForcing: boolean
 
   /** Starts immediately. */
-  constructor(options: StrandedPartitionsOptions) {
+  constructor(options: QuorumlessPartitionsOptions) {
     this.#options = options
     this.#logger = options.logger.with({
-      caller: 'topics/controller/placement/stranded-partitions.ts',
+      caller: 'topics/controller/placement/quorumless-partitions.ts',
     })
     this.#limits = new ReplicaLimits(options)
     this.#isForcing = options.store.isForcedStart
@@ -88,7 +88,7 @@ export class StrandedPartitions {
     const partition = partitionOf(groupId)
     const survivors = this.survivorsOf(topic, partition)
     const choose = async ({ id, configurations }: Seed): Promise<boolean> => {
-      if (!survivors.includes(id) || !isStranded(configurations, survivors)) return false
+      if (!survivors.includes(id) || !isQuorumless(configurations, survivors)) return false
       await this.restartFrom(id, topic, partition, signal)
       return true
     }
@@ -213,7 +213,7 @@ export class StrandedPartitions {
     if (groups.status(groupId)?.role === 'leader') return false
     const configurations = groups.takeover(groupId)?.configurations
     const survivors = this.survivorsOf(topic, partition)
-    if (configurations === undefined || !isStranded(configurations, survivors)) return false
+    if (configurations === undefined || !isQuorumless(configurations, survivors)) return false
     // While the metadata names a removed broker, nobody has accepted the loss of its records.
     const isAccepted = survivors.length === hostsOf(topic, partition).length
     return isAccepted || isInEveryQuorum(configurations, memberId)

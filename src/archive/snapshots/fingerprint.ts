@@ -3,14 +3,14 @@ import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { Change } from '../../store/mvcc/index.js'
 
 /** What a backup shows of its cluster's history. A snapshot records no cluster identity. */
-export interface Lineage {
+export interface Fingerprint {
   readonly revision: number
   readonly compactedRevision: number
   readonly firstChanges: readonly Change[]
 }
 
 /** Reads only the ends of the file. */
-export async function readLineage(file: FileHandle): Promise<Lineage> {
+export async function readFingerprint(file: FileHandle): Promise<Fingerprint> {
   const snapshot = await EtcdSnapshot.open(file)
   const { compactedRevision } = snapshot
   const firstChanges = (await snapshot.changes().next()).value ?? []
@@ -19,7 +19,7 @@ export async function readLineage(file: FileHandle): Promise<Lineage> {
 }
 
 /** Returns false if `later` cannot have followed from `earlier` by writes and compactions. */
-export function mayContinue(earlier: Lineage, later: Lineage): boolean {
+export function mayContinue(earlier: Fingerprint, later: Fingerprint): boolean {
   if (later.revision < earlier.revision) return false
   if (later.compactedRevision < earlier.compactedRevision) return false
   const position = ({ main, sub }: Change) => `${main}.${sub}`
