@@ -3,14 +3,12 @@ import {
   type Catalogue,
   contests,
   findAbandonment,
-  hasWrites,
   inParallel,
   latestTimelines,
   latestTimelinesOf,
   pendingClaim,
   pendingSuccessor,
   planRestore,
-  readCatalogue,
   readLatestMembers,
   succeeds,
   type Timeline,
@@ -22,10 +20,10 @@ import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { isAt } from '../../base/network/peer-address.js'
 import type { MemberConfiguration } from '../../member/configuration/index.js'
-import type { MemberDisk } from '../../member/data-directory/member-disk.js'
 import { type FoundArchive, identityFromFlags } from '../../member/decide/facts.js'
 import { findSelf } from '../../member/decide/find-members.js'
 import type { Startup } from '../../member/startup.js'
+import { readArchiveState } from './archive-state.js'
 
 export async function readArchive(
   { configuration, environment: { disk } }: Startup,
@@ -35,16 +33,9 @@ export async function readArchive(
   const members: ArchivedMember[] = []
   try {
     const location = target.locate()
-    // Checked first, in case it is mounted during the listing.
-    const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
-    await target.encryption?.check({ signal })
-    const catalogue = await readCatalogue(target, signal)
+    const { catalogue, isUsed, unmounted } = await readArchiveState(target, disk, signal)
     const claim = pendingClaim(catalogue)
-    const used = catalogue.timelines.filter((each) => hasWrites(each) || each.periods.length > 0)
-    if (
-      claim === undefined &&
-      used.length + catalogue.problems.length + catalogue.snapshots.length === 0
-    ) {
+    if (claim === undefined && !isUsed && catalogue.snapshots.length === 0) {
       if (unmounted !== undefined) throw unmounted
       return { facts: { kind: 'empty', members } }
     }
@@ -112,21 +103,4 @@ async function findCandidates(
     isRecorded ? succeeds(each, unforkedId(own)) : contests(each, own),
   )
   return overlaps || mayHaveMoved ? latest : [own]
-}
-
-/** A missing directory lists as empty. So does a bare mount point, which usually only root can write to. */
-export async function mountProblem(
-  disk: MemberDisk,
-  directory: string,
-): Promise<MetastoreError | undefined> {
-  const problem = (state: string, remedy: string) =>
-    new MetastoreError(
-      'backup-unreachable',
-      `${directory} ${state}; mount it, or ${remedy} if the cluster is new`,
-    )
-  if (!(await disk.fileSystem.exists(directory))) return problem('does not exist', 'create it')
-  return disk.checkWritable(directory).then(
-    () => undefined,
-    () => problem('is empty and not writable', 'make it writable'),
-  )
 }

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import { planRestore, readCatalogue } from '../../../src/archive/format/index.js'
 import { put, read } from '../scenarios/requests.js'
 import { dataDirectory } from '../simulated-cluster.js'
+import { readerOf } from '../world/bucket.js'
 import { backupFlags, Site, settleMs } from './site.js'
 
 test.each([
@@ -304,12 +306,14 @@ test('a recovered timeline counts even if an earlier copy of the backup names an
   cluster.wipeDisk('a')
   for (const key of objects.keys()) if (/lineage|recover/.test(key)) objects.delete(key)
   objects.set('continuous/current', earlier)
-  const { facts, plan } = await cluster.complete(site.begin('b'))
+  const catalogue = await readCatalogue(readerOf(objects))
+  expect(() => planRestore(catalogue, { kind: 'latest' })).toThrow('choose one with --timeline')
+  const { plan } = await cluster.complete(site.begin('b'))
   expect(plan).toMatchObject({
     action: 'choose',
     next: expect.arrayContaining([expect.stringContaining('--timeline')]),
   })
-  await site.recover('b', { from: 'backup', timeline: facts.backup.problem.split(' ').at(-1) })
+  await site.recover('b', { from: 'backup', timeline: catalogue.timelines.at(-1).id })
   await site.serve('b')
   expect(await read(cluster, 'b', 'key')).toBe('new')
 })

@@ -1,5 +1,6 @@
 import { vi } from 'vitest'
 import * as succession from '../../../src/archive/format/catalogue/succession.js'
+import * as ancestry from '../../../src/archive/format/files/ancestry.js'
 import * as moment from '../../../src/archive/replay/moment.js'
 import * as offsets from '../../../src/domain/keys/consumer-offsets.js'
 import * as backupUrls from '../../../src/extras/backup/backup-urls.js'
@@ -33,7 +34,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     name: 'a member ignores its replacement',
     steps: '3 backup: blackout, partition a, recover a local, wait, start bc',
     violation: 'rule 3, a replaced member starts despite the backup',
-    inject: () => vi.spyOn(compare, 'isReplaced').mockReturnValue(false),
+    inject: () => vi.spyOn(ancestry, 'isReplaced').mockReturnValue(false),
   },
   {
     name: 'a fork keeps the revision',
@@ -147,8 +148,8 @@ function keepRevision(): Disposable {
   const { withFork } = records
   return vi.spyOn(records, 'withFork').mockImplementation((...args) => {
     const seed = withFork(...args)
-    const ancestry = seed.ancestry.map((fork) => ({ ...fork, revision: fork.parent.end.revision }))
-    return { ...seed, ancestry }
+    const forks = seed.ancestry.map((fork) => ({ ...fork, revision: fork.parent.end.revision }))
+    return { ...seed, ancestry: forks }
   })
 }
 

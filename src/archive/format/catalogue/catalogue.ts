@@ -1,9 +1,10 @@
 import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
 import { abandonedKey } from '../files/abandoned.js'
+import { type Ancestry, readAncestry, timelineAncestryKey } from '../files/ancestry.js'
 import { claimKey, type RecoveryClaim, readClaim } from '../files/claim.js'
 import { type CurrentRecord, currentKey, readCurrent } from '../files/current.js'
-import { type TimelineLineage, readLineage, timelineLineageKey } from '../files/lineage.js'
+import { readLineage, type TimelineLineage, timelineLineageKey } from '../files/lineage.js'
 import type { BaseManifest } from '../files/manifests.js'
 import { archiveFolder, snapshotDateMs } from '../files/names.js'
 import type { Position } from '../files/position.js'
@@ -42,6 +43,8 @@ export interface Timeline {
   readonly fork?: WriterSet | undefined
   /** Undefined unless a parent is recorded. */
   readonly lineage?: TimelineLineage | undefined
+  /** Read only if another timeline may take the current one's place. */
+  readonly ancestry?: Ancestry | undefined
   /** Set if it has the mark of an abandoned timeline, which may be void. */
   readonly isMarked?: true
   /** Set if one of its files could not be read, so that it may hold more than is shown. */
@@ -107,7 +110,11 @@ async function listOnce(
   const current = listing.keys.has(currentKey) ? await readCurrent(target, signal) : undefined
   const claim = listing.keys.has(claimKey) ? await readClaim(target, signal) : undefined
   const problems = current?.damage === undefined ? [] : [current.damage]
-  for (const id of new Set([...listing.bases, ...listing.runs].map(({ timeline }) => timeline))) {
+  const ids = new Set([...listing.bases, ...listing.runs].map(({ timeline }) => timeline))
+  const contenders = current?.timeline
+    ? [...ids].filter((id) => !current.passedOver.includes(id))
+    : []
+  for (const id of ids) {
     const report = (error: unknown) => {
       if (!hasCode(error, 'data-corrupt')) throw error
       problems.push(error.message)
@@ -119,6 +126,11 @@ async function listOnce(
     const lineage = listing.keys.has(lineageKey)
       ? await readLineage(target, lineageKey, signal).catch(report)
       : undefined
+    const ancestryKey = timelineAncestryKey(id)
+    const ancestry =
+      contenders.length > 1 && contenders.includes(id) && listing.keys.has(ancestryKey)
+        ? await readAncestry(target, ancestryKey, signal)
+        : undefined
     const histories = await findHistories(reader, survey)
     const unreadable = [...failures].find(([key]) => key.startsWith(`${archiveFolder}/${id}-`))?.[1]
     // A timeline that cannot be read at all may still be the latest.
@@ -128,7 +140,14 @@ async function listOnce(
       const name = fork === undefined ? id : `${id}.${forkName(fork, histories)}`
       const timeline = describeTimeline(name, survey, contentsOf(survey, history), listing)
       const isMarked = listing.keys.has(abandonedKey(id))
-      timelines.push({ ...timeline, fork, lineage, unreadable, ...(isMarked && { isMarked }) })
+      timelines.push({
+        ...timeline,
+        fork,
+        lineage,
+        ancestry,
+        unreadable,
+        ...(isMarked && { isMarked }),
+      })
     }
     problems.push(...survey.problems, ...missingSnapshots(survey, listing))
     const bases = unreadable

@@ -1,5 +1,6 @@
 import type { Target } from '../../target/index.js'
 import { type Abandonment, readAbandoned } from '../files/abandoned.js'
+import { isReplaced } from '../files/ancestry.js'
 import type { RecoveryClaim } from '../files/claim.js'
 import type { TimelineLineage } from '../files/lineage.js'
 import { snapshotDateMs } from '../files/names.js'
@@ -19,7 +20,27 @@ export function latestTimelines({ timelines, current }: Timelines): readonly Tim
       if (isNew && succeeds(each, id)) line.add(unforkedId(each))
     }
   }
-  return withoutReplaced(timelines.filter((each) => line.has(unforkedId(each))))
+  const latest = withoutReplaced(timelines.filter((each) => line.has(unforkedId(each))))
+  return timelines.filter(
+    (each) => latest.includes(each) || latest.some((other) => isRecoveryOf(each, other)),
+  )
+}
+
+/**
+ * Whether a recovery has replaced `other`, and gone on further in `timeline`. The record and the lineages
+ * need not show that, because they may come from an earlier copy of the archive.
+ */
+function isRecoveryOf(timeline: Timeline, other: Timeline): boolean {
+  const origins = originsOf(other)
+  const isLater = timeline.periods.length > 0 && timeline.end.timeMs > other.end.timeMs
+  if (!isLater || origins.includes(unforkedId(timeline))) return false
+  return isReplaced({ origins, ancestry: other.ancestry }, timeline.ancestry ?? [])
+}
+
+/** The timeline itself, and those that it descends from or supersedes. */
+export function originsOf(timeline: Timeline): string[] {
+  const { parent, supersedes = [] } = timeline.lineage ?? {}
+  return [unforkedId(timeline), ...(parent ? [parent] : []), ...supersedes]
 }
 
 /**

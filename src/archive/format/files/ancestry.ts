@@ -86,6 +86,22 @@ export interface History extends Extent {
   readonly ancestry?: Ancestry | undefined
 }
 
+type Descent = Pick<History, 'origins' | 'ancestry'>
+
+/** Whether a later recovery, one of `forks`, has taken the place of a history or of one that it descends from. */
+export function isReplaced(own: Descent, forks: Ancestry): boolean {
+  const sinceMs = own.ancestry?.at(-1)?.dateMs ?? 0
+  const names = namesOf(own)
+  return forks.some(
+    ({ dateMs, replaces }) => dateMs > sinceMs && replaces.some((name) => names.includes(name)),
+  )
+}
+
+/** The names by which a fork can replace a history. */
+export function namesOf({ origins, ancestry = [] }: Descent): string[] {
+  return [...origins, ...ancestry.flatMap(({ id, parent }) => [id, ...parent.origins])]
+}
+
 export const idSchema = v.pipe(
   v.string(),
   v.regex(/^[0-9a-f]{16}$/),

@@ -30,22 +30,6 @@ export function isSameHistory(a: Extent, b: Extent): boolean {
   return isRelated(a, b) && (!isKnown || a.forkId === b.forkId)
 }
 
-type Descent = Pick<History, 'origins' | 'ancestry'>
-
-/** Whether a later recovery, one of `forks`, has taken the place of a history or of one that it descends from. */
-export function isReplaced(own: Descent, forks: Ancestry): boolean {
-  const sinceMs = own.ancestry?.at(-1)?.dateMs ?? 0
-  const names = namesOf(own)
-  return forks.some(
-    ({ dateMs, replaces }) => dateMs > sinceMs && replaces.some((name) => names.includes(name)),
-  )
-}
-
-/** The names by which a fork can replace a history. */
-export function namesOf({ origins, ancestry = [] }: Descent): string[] {
-  return [...origins, ...ancestry.flatMap(({ id, parent }) => [id, ...parent.origins])]
-}
-
 /** @param ancestry is undefined if it is unknown */
 export function withAncestry(extent: Extent, ancestry: Ancestry | undefined): History {
   return { ...extent, ancestry, forkId: ancestry && (ancestry.at(-1)?.id ?? '') }
@@ -57,6 +41,6 @@ export function extentOf({ ancestry: _, ...extent }: History): Extent {
 }
 
 /** The ancestry of the history that `fork` begins. */
-export function ancestryAfter({ ancestry = [] }: Descent, fork: Fork): Ancestry {
+export function ancestryAfter({ ancestry = [] }: Pick<History, 'ancestry'>, fork: Fork): Ancestry {
   return [...ancestry, fork].slice(-maxForks)
 }

@@ -64,9 +64,6 @@ async function publish(
   const published = await readAncestry(target, key, signal)
   const later = forks.filter(({ dateMs }) => dateMs > (published.at(-1)?.dateMs ?? 0))
   if (later.length === 0) return
-  const all = later.reduce(
-    (ancestry, fork) => ancestryAfter({ origins: [], ancestry }, fork),
-    published,
-  )
+  const all = later.reduce((ancestry, fork) => ancestryAfter({ ancestry }, fork), published)
   await writeAncestry(target, key, all, signal)
 }

@@ -8,7 +8,7 @@ import {
   type OfferedSeed,
   offerKey,
 } from '../../../archive/format/index.js'
-import { covers, isGivenUp, isReplaced } from '../ancestry/compare.js'
+import { covers, isGivenUp } from '../ancestry/compare.js'
 import { claimedOffer, offerOf } from '../ancestry/offers.js'
 import { type Claim, type PeerFacts, type RecoveryFacts, runningPeers } from './facts.js'
 

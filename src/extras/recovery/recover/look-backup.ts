@@ -3,9 +3,9 @@ import {
   type Catalogue,
   findAbandonment,
   type History,
-  hasWrites,
   latestTimelines,
   listRestores,
+  originsOf,
   type Point,
   type Position,
   pendingClaim,
@@ -32,11 +32,11 @@ import { pause } from '../../../base/time/clock.js'
 import type { MemberEnvironment } from '../../../member/environment.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { recordsPathOf, SavedTopics } from '../../../topics/backup/index.js'
-import { mountProblem } from '../../backup/read-archive.js'
+import { readArchiveState } from '../../backup/archive-state.js'
 import { nameFile, withSnapshot } from '../../backup/restore/restore.js'
 import { type PointRequest, planWithin } from '../../backup/restore/restore-point.js'
 import { findRecords } from '../../backup/restore/restore-topics.js'
-import { isReplaced, withAncestry } from '../ancestry/compare.js'
+import { withAncestry } from '../ancestry/compare.js'
 import type { BackupFacts, NamedSource } from './facts.js'
 
 type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
@@ -56,10 +56,8 @@ export async function lookAtBackup(
 ): Promise<BackupFacts> {
   let found: Omit<BackupFacts, 'kind'> = { location: target.locate(), members: [] }
   try {
-    const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
-    await target.encryption?.check({ signal })
-    const catalogue = await readCatalogue(target, signal)
-    const { timelines, problems, snapshots, claim } = catalogue
+    const { catalogue, isUsed, unmounted } = await readArchiveState(target, disk, signal)
+    const { timelines, claim } = catalogue
     const latest = latestTimelines(catalogue)
     const clusterId = ownClusterId ?? claim?.clusterId
     const highestOf = (field: keyof Position) =>
@@ -82,22 +80,12 @@ export async function lookAtBackup(
       hasRecords: await hasRecords(target, signal),
       snapshot: await newestSnapshot(target, catalogue, signal),
     }
-    if (
-      problems.length === 0 &&
-      !timelines.some((each) => hasWrites(each) || each.periods.length > 0)
-    ) {
-      if (unmounted !== undefined && snapshots.length === 0) throw unmounted
-      return { ...found, kind: 'empty' }
-    }
+    if (unmounted !== undefined) throw unmounted
+    if (!isUsed) return { ...found, kind: 'empty' }
     const { timeline, through: end } = planRestore(catalogue, { kind: 'latest' })
     if (timeline.unreadable !== undefined) throw timeline.unreadable
     const memberIds = found.members.map(({ id }) => id)
     const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
-    const successor = await findUnrecordedSuccessor(target, catalogue, history, signal)
-    if (successor !== undefined) {
-      const problem = `timeline ${timeline.id} is recorded as current, but a recovery replaced it with timeline ${successor.id}`
-      return { ...found, kind: 'unusable', problem }
-    }
     const abandoned = await findAbandonment(target, timeline, signal)
     return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
   } catch (error) {
@@ -110,30 +98,13 @@ export async function lookAtBackup(
   }
 }
 
-/** An earlier copy of the backup lacks a recovery's claim, so the timeline that its cluster then writes is not current. */
-async function findUnrecordedSuccessor(
-  target: Target,
-  { timelines, current }: Catalogue,
-  latest: History,
-  signal: AbortSignal | undefined,
-): Promise<Timeline | undefined> {
-  for (const each of timelines) {
-    const id = unforkedId(each)
-    const isDecided = latest.origins.includes(id) || current?.passedOver.includes(id)
-    if (isDecided || each.periods.length === 0 || each.end.timeMs <= latest.end.timeMs) continue
-    if (isReplaced(latest, await readAncestry(target, timelineAncestryKey(id), signal))) return each
-  }
-  return undefined
-}
-
 export async function historyOf(
   target: Target,
   timeline: Timeline,
   end: Position,
   signal: AbortSignal | undefined,
 ): Promise<History> {
-  const { parent, supersedes = [] } = timeline.lineage ?? {}
-  const origins = [unforkedId(timeline), ...(parent ? [parent] : []), ...supersedes]
+  const origins = originsOf(timeline)
   const ancestry = await readAncestry(target, timelineAncestryKey(unforkedId(timeline)), signal)
   // A booted copy of a sole voter begins a later term without the original's last writes.
   const terms = await readTerms(target, timeline, end, signal)

@@ -3,7 +3,7 @@
 import { type History, isReplaced, newUrlOf } from '../../../archive/format/index.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
 import { hasTurnedAuthOff } from '../ancestry/auth-off.js'
-import { hasWritesOf, isGivenUp, isReplaced } from '../ancestry/compare.js'
+import { hasWritesOf, isGivenUp } from '../ancestry/compare.js'
 import { isRelated } from '../ancestry/infer.js'
 import { compareAccess, describeChanges } from './access-changes.js'
 import { copiesOf } from './copies.js'

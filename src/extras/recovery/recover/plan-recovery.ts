@@ -3,6 +3,7 @@
 import {
   type ArchivedMember,
   type History,
+  isReplaced,
   newFlagsOf,
   newUrlOf,
 } from '../../../archive/format/index.js'
@@ -15,7 +16,6 @@ import {
   covers,
   hasWritesOf,
   isGivenUp,
-  isReplaced,
   isSameHistory,
 } from '../ancestry/compare.js'
 import { mayBeRecoveredSince } from '../ancestry/infer.js'

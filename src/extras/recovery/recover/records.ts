@@ -4,6 +4,7 @@ import {
   type Extent,
   type Fork,
   type History,
+  namesOf,
   raisedRevision,
 } from '../../../archive/format/index.js'
 import { isAt } from '../../../base/network/peer-address.js'
@@ -11,7 +12,7 @@ import type { MemberIdentity } from '../../../member/data-directory/member-ident
 import type { JoinRecord, SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import { encodeAccess } from '../../../store/mvcc/index.js'
 import { defaultRaise } from '../../backup/restore/restore.js'
-import { ancestryAfter, covers, extentOf, namesOf } from '../ancestry/compare.js'
+import { ancestryAfter, covers, extentOf } from '../ancestry/compare.js'
 import { copiesOf, seedsOf, startedForks, waivesLocal } from './copies.js'
 import { type RecoveryFacts, runningPeers, storedClusterIds } from './facts.js'
 import { awaitedBy } from './former-voters.js'
