@@ -1,5 +1,11 @@
 import { MetastoreError } from '../../base/errors/errors.js'
-import { RecordReader } from '../format/index.js'
+import {
+  listBaseSnapshots,
+  RecordReader,
+  type RecordRunId,
+  recordsName,
+  snapshotDateMs,
+} from '../format/index.js'
 import type { Target } from '../target/index.js'
 
 /** Reads every record segment of a timeline, and reports damaged files and holes. */
@@ -12,7 +18,7 @@ export async function verifyRecords(
   const reader = new RecordReader(target, signal)
   const ends = new Map<string, number>()
   const problems: string[] = []
-  let [missing, expired] = [0, 0]
+  let [missing, expired, trimmed] = [0, 0, 0]
   const runs = await reader.runs(timeline)
   for (const run of runs) {
     for await (const chunk of reader.chunks(run)) {
@@ -23,11 +29,17 @@ export async function verifyRecords(
       const chain = `${chunk.groupId} ${chunk.sinceMs}`
       const end =
         ends.get(chain) ?? (chunk.sinceMs < run.startMs ? chunk.offset : chunk.firstOffset)
+      if (!ends.has(chain) && run === runs[0]) trimmed += Math.max(0, end - chunk.firstOffset)
       missing += Math.max(0, chunk.offset - chunk.expired - end)
       expired += chunk.expired
       ends.set(chain, Math.max(end, chunk.endOffset))
     }
   }
+  const [first] = runs
+  if (first && trimmed > 0 && !(await hasRecordsSince(target, first, signal)))
+    problems.push(
+      `gap in the topic records: ${trimmed} were only in .records files, which are missing`,
+    )
   // Retention may have deleted the first runs meanwhile.
   if (
     missing + problems.length > 0 &&
@@ -37,4 +49,21 @@ export async function verifyRecords(
   for (const problem of problems) report(problem)
   if (missing > 0) report(`gap in the topic records: ${missing} are in no intact segment`)
   if (expired > 0) report(`gap in the topic records: ${expired} expired before they were archived`)
+}
+
+/** Retention deletes a run only once a later snapshot has its records. That may no longer be a base. */
+async function hasRecordsSince(
+  target: Target,
+  { timeline, startMs }: RecordRunId,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const names = new Set(await target.list('', { signal }))
+  const own = await listBaseSnapshots(target, signal, timeline)
+  const all = await listBaseSnapshots(target, signal)
+  return [...names].some(
+    (name) =>
+      (snapshotDateMs(name) ?? 0) > startMs &&
+      names.has(recordsName(name)) &&
+      (own.has(name) || !all.has(name)),
+  )
 }

@@ -340,6 +340,18 @@ test('retention deletes the segments that a snapshot has replaced', async () => 
   expect(warningsOf(site)).toEqual([])
 })
 
+test('--verify fails once the records are only in files that a copy of the archive lacks', async () => {
+  const site = await archived(['first'], brief)
+  const { objects } = site.cluster.bucket
+  const problemsOfCopy = async () => {
+    const kept = [...objects].filter(([key]) => !key.endsWith('.records'))
+    return problemsOf({ cluster: { bucket: { objects: new Map(kept) } } })
+  }
+  expect(await problemsOfCopy()).toEqual([])
+  await site.cluster.advance(400_000)
+  expect(await problemsOfCopy()).toEqual([expect.stringContaining('1 were only in .records files')])
+})
+
 test('retention keeps the segments while the snapshots have damaged records', async () => {
   const site = await archived(['first'], brief)
   const done = new Set()
