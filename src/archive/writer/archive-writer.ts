@@ -1,3 +1,4 @@
+import { baseCheckMs, IntegrityCheck, runCheckMs } from './integrity-check.js'
 import { abortable, CancelSource } from '../../base/async/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -13,7 +14,6 @@ import {
   type ArchiveFile,
   type BaseManifest,
   type Compress,
-  findTip,
   type Gap,
   newWriterId,
   type Origin,
@@ -33,8 +33,6 @@ import {
   type Bootstrap,
   chooseStartingPoint,
   findOwnTimelines,
-  hasSameHistory,
-  isContinuedByOther,
   type StartingPoint,
 } from './starting-point.js'
 import { TargetCalls } from './target-calls.js'
@@ -74,6 +72,8 @@ export interface ArchiveWriterOptions {
   /** Called before this member writes to a history that exists. */
   readonly onTakeover: (predecessor: Origin) => void
   readonly onFailure: (error: unknown) => void
+  /** Called if a file that this member has stored is gone. */
+  readonly onFileGone: () => void
   /** Called when part of the history can no longer be restored. */
   readonly onGap?: () => void
   readonly compress: Compress
@@ -93,8 +93,6 @@ const firstRetryMs = 250
 const maxRetryMs = 5000
 /** A snapshot is expensive, so its retries back off further. */
 const maxBaseRetryMs = 60_000
-const runCheckMs = 5000
-const baseCheckMs = 60_000
 /** A copy of a data directory can continue the timeline only if it starts before the next segment. */
 const minCopyStartMs = 1000
 const failureLogMs = 60_000
@@ -107,6 +105,7 @@ export class ArchiveWriter {
   readonly #calls: TargetCalls
   readonly #hashes: HashRecorder
   readonly #reader: LogReader
+  readonly #check: IntegrityCheck
   readonly #lag = new Lag()
   #ended: Promise<void> | undefined
   #sleep = new CancelSource()
@@ -140,6 +139,12 @@ export class ArchiveWriter {
     this.#reader = new LogReader(options.log)
     this.#calls = new TargetCalls(options.clock, this.#closing)
     this.#hashes = new HashRecorder(options.store.backupHashes, options.clock)
+    this.#check = new IntegrityCheck({
+      ...options,
+      reader: this.#reader,
+      call: (requests, call) => this.#call(requests * timeoutMs, call),
+      onTip: (tenure, tip) => this.#reportEarlierStart(tenure, tip),
+    })
     options.log.onMembership = () => this.#hurry(options.log.membership.index)
   }
 
@@ -196,6 +201,11 @@ export class ArchiveWriter {
     const state = this.#state
     if (isOutrun(state) && state.name !== 'leaving-gap')
       this.#enter({ ...state, name: 'leaving-gap' })
+  }
+
+  /** Called after this member has stored a file of the archive. */
+  noteStored(key: string): void {
+    this.#check.newestKey = key
   }
 
   /** Makes a standby eligible again. */
@@ -481,26 +491,12 @@ export class ArchiveWriter {
     }
   }
 
-  /** Uploads succeed even after the archive was deleted, unmounted or forked, so they prove nothing. */
   async #isIntact(tenure: Tenure): Promise<boolean> {
-    const { target, clock, logger } = this.#options
-    const { manifestKey, manifest } = tenure.run
-    await this.#lookForOtherWriters(tenure)
-    const nowMs = clock.nowMs()
-    if (nowMs < tenure.runCheckAtMs) return true
-    let size = await this.#call(timeoutMs, (signal) => target.size(manifestKey, { signal }))
-    if (size !== undefined && tenure.hasBase && nowMs >= tenure.baseCheckAtMs) {
-      const tip = await this.#call(2 * timeoutMs, (signal) =>
-        findTip(target, manifest.timeline, signal),
-      )
-      // The listing grows with the segments since the base, and holds up the next one.
-      tenure.baseCheckAtMs = nowMs + Math.max(baseCheckMs, 100 * (clock.nowMs() - nowMs))
-      if (tip !== undefined && (await this.#hasDiverged(tip, manifest.timeline))) return false
-      if (tip?.hasBase !== true) size = undefined
-      else if (tenure.isNew) this.#reportEarlierStart(tenure, tip)
-    }
-    tenure.runCheckAtMs = nowMs + runCheckMs
-    if (size !== undefined) return true
+    const { target, logger, onFileGone } = this.#options
+    if (this.#role === 'writer' && !this.#isDraining) await this.#check.lookForOtherWriters(tenure)
+    const verdict = await this.#check.run(tenure)
+    if (verdict !== 'gone') return verdict === 'intact'
+    onFileGone()
     this.#countGap()
     this.#archived = { index: 0, revision: 0 }
     logger.error('files of the continuous backup have disappeared; was it deleted or unmounted?', {
@@ -509,37 +505,10 @@ export class ArchiveWriter {
     return false
   }
 
-  /** Brings the next check of the timeline's end forward if a copy may have forked it. */
-  async #lookForOtherWriters(tenure: Tenure): Promise<void> {
-    const { pausedIndex, run, lookedIndex = run.start.index } = tenure
-    if (pausedIndex === undefined || this.#role !== 'writer' || this.#isDraining) return
-    // A target that rejects listings must still get segments.
-    tenure.pausedIndex = undefined
-    const isContinued = await this.#call(timeoutMs, (signal) =>
-      isContinuedByOther(this.#options.target, run.manifest, lookedIndex, signal),
-    )
-    tenure.lookedIndex = pausedIndex
-    if (!isContinued) return
-    tenure.runCheckAtMs = 0
-    tenure.baseCheckAtMs = 0
-  }
-
-  /** A member that merely lags finds that out when it attaches again, and then continues. */
-  async #hasDiverged(tip: Tip, timeline: string): Promise<boolean> {
-    const { log, logger, target } = this.#options
-    if (!tip.isForked) {
-      return tip.writer !== this.#id && (await hasSameHistory(tip, log, this.#reader)) === false
-    }
-    logger.warn('a copy of this cluster has written to the same timeline; starting a new one', {
-      location: target.locate(),
-      timeline,
-    })
-    return true
-  }
-
   /** Another writer may have begun the same timeline, with uploads that arrived too late to be seen. */
   #reportEarlierStart(tenure: Tenure, { lastGap }: Tip): void {
     const { start, manifest } = tenure.run
+    if (!tenure.isNew) return
     tenure.isNew = false
     if (lastGap === undefined || lastGap.after.index >= start.index) return
     const message = 'the continuous backup has a gap, because two members started its timeline'
@@ -578,9 +547,10 @@ export class ArchiveWriter {
       })
   }
 
-  #put({ key, bytes }: ArchiveFile): Promise<void> {
+  async #put({ key, bytes }: ArchiveFile): Promise<void> {
     const allowedMs = timeoutMs + (timeoutMsPerMiB * bytes.length) / 2 ** 20
-    return this.#call(allowedMs, (signal) => this.#options.target.put(key, bytes, { signal }))
+    await this.#call(allowedMs, (signal) => this.#options.target.put(key, bytes, { signal }))
+    this.noteStored(key)
   }
 
   /** Timeouts grow with each failure, so that a slow target still makes progress. */

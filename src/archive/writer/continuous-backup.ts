@@ -35,7 +35,7 @@ export interface BaseArchive {
 }
 
 export interface ContinuousBackupOptions
-  extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure'> {
+  extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure' | 'onFileGone'> {
   readonly takeBase: (signal: AbortSignal) => Promise<unknown>
   readonly configuration: { readonly intervalMs: number; readonly retentionMs: number }
   /** The interval between bases. */
@@ -105,6 +105,7 @@ export class ContinuousBackup implements BaseArchive {
         this.#retainIfDue(predecessor)
       },
       onFailure: (error) => this.onFailure(error),
+      onFileGone: () => this.#records?.forgetEnd(),
     })
     this.#merges = new MergeTask({ ...this.#options, signal: this.#closing.signal }, this.#writer)
   }
@@ -121,6 +122,7 @@ export class ContinuousBackup implements BaseArchive {
         appliedIndex: () => log.last.index,
         isWriter: () => this.#writesRecords,
         origin: () => this.#recordsOrigin(),
+        onStored: (key) => this.#writer.noteStored(key),
       })
     }
     this.#elections = new Job('electing the writer of the archive', {

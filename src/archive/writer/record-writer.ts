@@ -39,6 +39,7 @@ export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'> {
   readonly isWriter: () => boolean
   /** Undefined while the keys need the target. */
   readonly origin: () => Origin | undefined
+  readonly onStored: (key: string) => void
   readonly onGap?: (() => void) | undefined
 }
 
@@ -122,6 +123,12 @@ export class RecordWriter {
     return this.#flush.done
   }
 
+  /** Finds out again where the archive ends. The records count as behind until then. */
+  forgetEnd(): void {
+    this.#runs = undefined
+    this.#wake.abort(new MetastoreError('request-canceled'))
+  }
+
   /** Archives the remaining records, for a bounded time. Idempotent. */
   async close(drainMs: number): Promise<void> {
     const stopped = new MetastoreError('server-stopped')
@@ -184,8 +191,10 @@ export class RecordWriter {
       const tip = await this.#calls.run(timeoutMs, (signal) =>
         new RecordReader(target, signal).tip(origin.timeline),
       )
-      const put = (key: string, bytes: Buffer) =>
-        this.#calls.run(timeoutMs, (signal) => target.put(key, bytes, { signal }))
+      const put = async (key: string, bytes: Buffer) => {
+        await this.#calls.run(timeoutMs, (signal) => target.put(key, bytes, { signal }))
+        this.#options.onStored(key)
+      }
       this.#runs = new RecordRuns({ ...this.#options, put }, origin, tip)
       this.#unmergedMs = 0
     }

@@ -15,6 +15,8 @@ export interface Tenure {
   lookedIndex?: number
   /** The ancestry that this writer has last stored. */
   ancestryText?: string
+  /** The newest file that this member had stored at the last check. Default: the run's manifest. */
+  probeKey?: string | undefined
   runCheckAtMs: number
   baseCheckAtMs: number
 }

@@ -9,7 +9,7 @@ import { RecordsBuilder } from '../../../src/topics/partitions/records/records-b
 import * as wire from '../../../src/wire/index.js'
 import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
-import { readerOf } from '../world/bucket.js'
+import { readerOf, swapObjects } from '../world/bucket.js'
 import { backupFlags, settleMs } from './site.js'
 import { recordFlags, TopicSite } from './topic-site.js'
 
@@ -328,6 +328,22 @@ test('segments that disappear are written again', async () => {
 })
 
 const brief = { flags: ['--backup-every=1m', '--backup-retention=1m'] }
+
+test.for([
+  ['an unmounted share', new Map()],
+  ['a copy', undefined],
+])('quiet topics are archived again after a while on %s', async ([, empty]) => {
+  const site = await archived(['first'])
+  const { cluster } = site
+  const share = swapObjects(cluster.bucket, empty ?? cluster.bucket.objects)
+  await cluster.advance(15_000)
+  await archive(site, 'second')
+  swapObjects(cluster.bucket, share)
+  await cluster.advance(15_000)
+  expect(statusOf(site)).toMatch(/^up to date/)
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
 
 test('retention deletes the segments that a snapshot has replaced', async () => {
   const site = await archived(['first'], brief)

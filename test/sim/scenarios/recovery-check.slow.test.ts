@@ -69,13 +69,14 @@ test('the writer checks a backup that is restored manually, too', async () => {
   })
 })
 
-test('a lost last segment is found within half an hour', async () => {
+test('a lost last segment is written again', async () => {
   const cluster = await backedUp()
+  const revisionsOf = () => filesOf(cluster, '.seg').map((name) => name.split('-').at(-2))
+  const before = revisionsOf()
   cluster.bucket.objects.delete(filesOf(cluster, '.seg').at(-1))
-  await cluster.advance(30 * 60_000)
-  expect(await problemsOf(cluster)).toEqual([
-    'backup-unrestorable: member a would not find the latest changes',
-  ])
+  await cluster.advance(12_000)
+  expect(revisionsOf()).toEqual(before)
+  expect(await problemsOf(cluster)).toEqual([expect.stringMatching(/^backup-gap/)])
 })
 
 test.for([0, -1])('unreadable snapshot %i is no problem beside another', async (at) => {

@@ -154,6 +154,17 @@ export class SimulatedBucket {
   }
 }
 
+/** Replaces everything in a bucket, as a mount does, and returns what it held. */
+export function swapObjects(
+  { objects }: SimulatedBucket,
+  contents: Iterable<[string, Buffer]>,
+): Map<string, Buffer> {
+  const [before, after] = [new Map(objects), [...contents]]
+  objects.clear()
+  for (const [name, bytes] of after) objects.set(name, bytes)
+  return before
+}
+
 /** A read-only target that responds at once. */
 export function readerOf(objects: ReadonlyMap<string, Buffer>): Target {
   const reject = (name: string) => {
