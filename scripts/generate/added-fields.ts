@@ -9,7 +9,7 @@ import { hasPresence, messageOf, propertyName } from './field-kind.js'
 const addedFields: Record<string, readonly string[]> = {
   AddedMember: ['isReadmitted', 'membershipId'],
   AppendRequest: ['topicId'],
-  ArchiveStatus: ['records'],
+  ArchiveStatus: ['checkedMs', 'records'],
   BackupStatus: ['encrypted', 'overdue'],
   BrokerRequest: [
     'acceptLoss',

@@ -64,6 +64,8 @@ const storedFormats = {
   archiveAbandoned: { name: 'abandoned mark', introducedIn: { 1: '0.9.0' } },
   /** `backup-urls.json`. Earlier releases ignore it, and any other version counts as no file. */
   backupUrls: { name: 'backup URLs', introducedIn: { 1: '0.9.0' } },
+  /** `backup-seen.json` and `backup-missing.json`. Earlier releases ignore them, and any other version counts as no file. */
+  archiveMemory: { name: 'archive memory', introducedIn: { 1: '0.10.0' } },
   /** The empty files `encryption/vVERSION-KEYID`. The version covers an encrypted archive's layout. */
   archiveEncryption: { name: 'encryption marker', introducedIn: { 1: '0.8.0' } },
   /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. It returns to 1 once the recovery is finished. */

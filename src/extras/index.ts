@@ -2,6 +2,7 @@ import { appliedLogBytes } from '../archive/writer/index.js'
 import { lazy } from '../base/async/lazy.js'
 import type { MemberExtras } from '../member/extras.js'
 import type { OpenedData, ServingExtras } from '../member/open/open-data.js'
+import { ArchiveMemory } from './backup/archive-memory.js'
 import { Backups } from './backup/backups.js'
 import { backupOpener } from './backup/open-backup-target.js'
 import { readArchive } from './backup/read-archive.js'
@@ -36,7 +37,10 @@ export const extras: MemberExtras = {
   readmit,
   attach(startup, peers, rejections) {
     const { configuration, environment, problems } = startup
-    const fence = new Fence(startup, peers, rejections)
+    const memory = new ArchiveMemory(startup)
+    const fence = new Fence(startup, peers, rejections, memory)
+    problems.register(() => fence.problems)
+    let published: Promise<void> | undefined
     return {
       appliedLogBytes:
         configuration.backups?.continuous &&
@@ -47,21 +51,28 @@ export const extras: MemberExtras = {
         return progress
       },
       async admit(data) {
+        await memory.load()
         await beginSeeding(data)
-        await Promise.all([publishAsSeed(data), fence.guard(data.store)])
+        const [publishing] = await Promise.all([publishAsSeed(data), fence.guard(data.store)])
+        published = publishing.published
       },
-      serve: (data) => serve(data, fence),
+      serve: (data) => serve(data, memory, fence, published),
     }
   },
   reportRemoval: async (...given) => (await loadRecovery()).reportStrandedWrites(...given),
 }
 
-function serve(data: OpenedData, fence: Fence): ServingExtras {
+function serve(
+  data: OpenedData,
+  memory: ArchiveMemory,
+  fence: Fence,
+  published: Promise<void> | undefined,
+): ServingExtras {
   const { configuration, backupTarget: target, store } = data
   const backups =
     configuration.backups &&
     target &&
-    new Backups(data, configuration.backups, target, {
+    new Backups(data, configuration.backups, target, memory, {
       checkBackup: (signal) => fence.checkBackup(signal),
       askAgain: () => fence.askAgain(),
       isUnpublished: () => fence.isUnpublished(store),
@@ -73,7 +84,11 @@ function serve(data: OpenedData, fence: Fence): ServingExtras {
     async start(topics, caughtUp) {
       backups?.start(topics)
       await finishSeeding(data, topics)
-      concludeRecovery(data, caughtUp)
+      // Until its fork is published, only a seed's offer shows the old members that it serves.
+      concludeRecovery(
+        data,
+        caughtUp.then(() => published),
+      )
     },
     close: async () => backups?.close(),
   }

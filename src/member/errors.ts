@@ -1,6 +1,6 @@
 // Why a member does not start, or stops, and what the operator can do.
 
-import { sep } from 'node:path'
+import { resolve, sep } from 'node:path'
 import { excerpt, shellWord } from '../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../base/errors/error-catalogue.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
@@ -8,6 +8,7 @@ import { toHexId } from '../base/ids.js'
 import { rejoinSteps } from '../domain/problems/recovery-steps.js'
 import type { DataExtent } from './admission/identity-gate.js'
 import type { MemberConfiguration } from './configuration/index.js'
+import type { Markers } from './data-directory/markers.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
 import { recoverCommand, recoveryAdvice } from './recover-command.js'
 
@@ -101,11 +102,29 @@ export function removedError(
   return new MetastoreError(code, message)
 }
 
-export function supersededError(flags: Flags, identity: MemberIdentity): MetastoreError {
+export function supersededError(
+  flags: Flags,
+  identity: MemberIdentity,
+  markers: Markers,
+): MetastoreError {
   if (flags.dataDirectory === undefined) return removedError(flags, identity)
   const problem = `a recovery has replaced member ${toHexId(identity.memberId)}, and other members have continued without it. Its data is kept`
-  const message = `${errorCatalogue['member-removed'].message}: ${problem}.\n${keepTheirs(flags)}\n${keepOwn(flags)}`
+  const message = `${errorCatalogue['member-removed'].message}: ${problem}.\n${wayBack(flags, identity, markers)}\n${keepTheirs(flags)}\n${keepOwn(flags)}`
   return new MetastoreError('member-removed', message)
+}
+
+/** For a member that has mistaken a rehearsal for a recovery. After a real one, it stops again once it meets the recovered members. */
+function wayBack(flags: Flags, { memberId, clusterId }: MemberIdentity, markers: Markers): string {
+  const paths = (['removed', 'superseded'] as const).map((kind) =>
+    shellWord(resolve(markers.pathOf(kind, memberId))),
+  )
+  const inBackup = `, correct --backup-directory if it has changed, and delete any file continuous/${toHexId(clusterId)}-recovered from the backup`
+  return [
+    'If nobody has recovered this cluster, and that was a rehearsal or a copy, continue without a loss:',
+    `1. Stop the rehearsal${flags.backups?.continuous ? inBackup : ''}.`,
+    `2. On this machine, run: rm ${paths.join(' ')}`,
+    '3. Start the member.',
+  ].join('\n')
 }
 
 export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest'
 import { recover } from '../../src/extras/recovery/recover/recover.js'
 import { engineFlags, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
-import { bucketUrl, reliableBucket } from '../sim/world/bucket.js'
+import { bucketUrl, reliableBucket, swapObjects } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom } from './recover-steps.js'
-import { addEmpty, expectRecovered, stopAll } from './simulated-operator.js'
+import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
 const backup = [
   `--backup-directory=${bucketUrl}`,
@@ -163,10 +163,43 @@ describe('a replaced member', () => {
     await expectStopped(cluster, 'a')
   })
 
-  test('learns of it from a peer that only --initial-cluster names', async () => {
+  test('learns of it from a former member that its own recovery still waits for', async () => {
+    const cluster = await production('ab', [])
+    await stopAll(cluster)
+    await recoverOn(cluster, 'a', { from: 'local' }, [])
+    await cluster.stop('a')
+    await recoverOn(cluster, 'b', { from: 'local' }, [])
+    await expectNoStart(cluster, 'a')
+  })
+
+  test('stops once its backup is mounted, however long it has used the bare mount point', async () => {
     const cluster = await twoMachines()
-    cluster.bucket.isUnreachable = () => true
-    await expect(cluster.start('a', clusterFlags('a', ['a', 'x']))).rejects.toThrow()
+    await cluster.advance(7000)
+    await cluster.stop('x')
+    const share = swapObjects(cluster.bucket, [])
+    await cluster.start('a')
+    await expectServing(cluster, 'a', 'old', 30_000)
+    swapObjects(cluster.bucket, share)
+    await expectStopped(cluster, 'a')
+  })
+
+  test('stops although it has read the backup between the start of a recovery and its publication', async () => {
+    const cluster = await production()
+    cluster.addIsolatedMachine('x')
+    cluster.kill('a')
+    const start = await prepare(cluster, 'x')
+    let isPublishable = false
+    cluster.bucket.snapshotUploadMs = 600_000
+    cluster.bucket.rejects = (_, key) => !isPublishable && key.endsWith('-recovered')
+    await start()
+    // The first writer clears the recovery's mark, so the second finds none.
+    for (let writers = 0; writers < 2; writers++) {
+      await cluster.stop('a')
+      await cluster.start('a')
+      await expectServing(cluster, 'a', 'old', 30_000)
+    }
+    isPublishable = true
+    await cluster.until(() => !cluster.running.includes('a'), 70_000)
     await expectStopped(cluster, 'a')
   })
 
@@ -291,5 +324,116 @@ describe('a member that is not replaced serves', () => {
     cluster.wipeDisk('a')
     await cluster.start('a')
     await expectServing(cluster, 'a', 'old')
+  })
+})
+
+describe('a drill does not stop production', () => {
+  const drillUrl = 's3://simulation/drill'
+  const atDrillUrl = [`--backup-directory=${drillUrl}`]
+
+  /** Recovers a cluster from a copy of the backup, as if that were its own. Returns the copy. */
+  async function drill(cluster) {
+    const copy = cluster.addBucket(drillUrl)
+    swapObjects(copy, cluster.bucket.objects)
+    cluster.addIsolatedMachine('x')
+    await recoverOn(cluster, 'x', {}, [...backup, ...atDrillUrl])
+    await cluster.advance(7000)
+    await cluster.stop('x')
+    expect(isPublished({ bucket: copy })).toBe(true)
+    await cluster.advance(15_000)
+    return copy.objects
+  }
+
+  async function expectIgnored(cluster, names = cluster.running) {
+    for (const name of names) await expectServing(cluster, name, 'old')
+    expect((await findingsOf(cluster, 'a')).map(({ id }) => id)).toContain('recovery-ignored')
+  }
+
+  test('on a retired machine that --initial-cluster still names', async () => {
+    const cluster = await production('abc', [...backup, '--engine=memory'])
+    const id = cluster.idOf('c')
+    await cluster.stop('c')
+    await cluster.complete(cluster.store('a').cluster.removeMember({ id }))
+    await cluster.advance(7000)
+    cluster.wipeDisk('c')
+    cluster.partition('c')
+    await recoverOn(cluster, 'c', { from: { url: bucketUrl } }, [])
+    cluster.heal()
+    await cluster.stop('a')
+    await cluster.start('a')
+    for (const name of 'ab') await expectServing(cluster, name, 'old')
+  })
+
+  test.each(['a', 'abc'])('if the backup is put back from its copy (%s)', async (names) => {
+    const cluster = await production(names)
+    swapObjects(cluster.bucket, await drill(cluster))
+    await expectIgnored(cluster)
+    for (const name of names) cluster.kill(name, 'power')
+    for (const name of names) cluster.launch(name)
+    await expectIgnored(cluster)
+    const remedy = remedyIn(
+      await remediesOf(cluster, 'a'),
+      'If a rehearsal or a copy has used this backup',
+    )
+    for (const key of remedy.part(/delete the files `(.*?)` from/).split('` and `'))
+      expect(cluster.bucket.objects.delete(key)).toBe(true)
+    await cluster.advance(30_000)
+    await expectRecovered(cluster, 'old')
+  })
+
+  test('nor a member that was down during it, or that joins afterwards', async () => {
+    const cluster = await production('abc')
+    await cluster.stop('c')
+    swapObjects(cluster.bucket, await drill(cluster))
+    await cluster.start('c')
+    await addEmpty(cluster, 'a', 'd')
+    await expectIgnored(cluster, [...'abcd'])
+  })
+
+  test('that is pointed at the URL of the drill, and back', async () => {
+    const cluster = await production()
+    await drill(cluster)
+    await cluster.stop('a')
+    await cluster.start('a', atDrillUrl)
+    await expectIgnored(cluster)
+    await cluster.stop('a')
+    await cluster.start('a')
+    await cluster.advance(12_000)
+    await expectRecovered(cluster, 'old')
+  })
+
+  test('for good: a member that was down throughout continues as its error says first', async () => {
+    const cluster = await production()
+    await cluster.stop('a')
+    swapObjects(cluster.bucket, await drill(cluster))
+    const message = await expectNoStart(cluster, 'a')
+    const { steps } = remedyIn(message, 'If nobody has recovered this cluster')
+    expect(message.indexOf(steps)).toBeLessThan(message.indexOf('metastore recover'))
+    const key = remedyIn(steps, ', correct --backup-directory if it has changed').part(/file (\S+)/)
+    expect(cluster.bucket.objects.delete(key)).toBe(true)
+    for (const path of /run: rm (.*)/.exec(steps)[1].split(' '))
+      cluster.machine('a').disk.erase(path)
+    await cluster.start('a')
+    await expectServing(cluster, 'a', 'old')
+  })
+
+  test('and if that recovery was real after all, the cluster can join it as the status says', async () => {
+    const cluster = await production()
+    cluster.machine('x')
+    cluster.partition('x')
+    const copy = cluster.addBucket(drillUrl)
+    swapObjects(copy, cluster.bucket.objects)
+    await recoverOn(cluster, 'x', {}, [...backup, ...atDrillUrl])
+    await cluster.advance(15_000)
+    await cluster.stop('x')
+    swapObjects(cluster.bucket, copy.objects)
+    await expectIgnored(cluster, ['a'])
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'If the recovery was real')
+    await cluster.stop('a')
+    cluster.heal()
+    await cluster.start('x', [...clusterFlags('x', ['x']), '--initial-cluster-state=new'])
+    await cluster.advance(12_000)
+    await recoverAndStart(cluster, 'a', remedy.command('recover'))
+    await expectServing(cluster, 'a', 'new')
   })
 })

@@ -62,6 +62,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '1 replaceFile',
     'a record that drops only what the log holds',
   ],
+  'extras/backup/archive-memory.ts': [
+    '1 remove, 1 replaceFile',
+    'its own records, which hold no data',
+  ],
   'extras/backup/backup-urls.ts': ['1 replaceFile', 'its own record, which holds no data'],
   'member/data-directory/data-copies.ts': [
     '2 moveEntries, 4 remove',

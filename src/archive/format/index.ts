@@ -60,10 +60,10 @@ export {
   type Fork,
   forkSchema,
   type History,
-  isReplaced,
-  namesOf,
   historySchema,
   idSchema,
+  isReplaced,
+  namesOf,
   readAllRecovered,
   readAncestry,
   recoveredKey,
@@ -91,6 +91,7 @@ export {
   runIdOf,
 } from './files/manifests.js'
 export {
+  type BaseId,
   newWriterId,
   type Origin,
   type RunId,

@@ -1,4 +1,3 @@
-import { baseCheckMs, IntegrityCheck, runCheckMs } from './integrity-check.js'
 import { abortable, CancelSource } from '../../base/async/cancel-signal.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -12,6 +11,7 @@ import { runFolder } from '../format/files/names.js'
 import {
   type Ancestry,
   type ArchiveFile,
+  type BaseId,
   type BaseManifest,
   type Compress,
   type Gap,
@@ -25,6 +25,7 @@ import {
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
+import { baseCheckMs, IntegrityCheck, runCheckMs } from './integrity-check.js'
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
 import { hasForkedFrom, recordLineage, updateAncestry } from './record-lineage.js'
@@ -69,6 +70,8 @@ export interface ArchiveWriterOptions {
   readonly intervalMs: number
   /** Takes a base for {@link ArchiveWriter.origin}, and reports it to `baseTaken`. */
   readonly takeBase: () => Promise<unknown>
+  /** Awaited with the bases that the target has of this cluster, before this member writes to it. */
+  readonly onBasesFound?: (bases: readonly BaseId[]) => Promise<void>
   /** Called before this member writes to a history that exists. */
   readonly onTakeover: (predecessor: Origin) => void
   readonly onFailure: (error: unknown) => void
@@ -424,6 +427,7 @@ export class ArchiveWriter {
         hasForkedFrom(target, timeline, this.#options.ancestry?.() ?? [], signal),
       ),
     )
+    await this.#options.onBasesFound?.(timelines.bases)
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const found = await chooseStartingPoint(timelines, log, this.#reader)
     const { claim } = timelines

@@ -35,7 +35,10 @@ export interface BaseArchive {
 }
 
 export interface ContinuousBackupOptions
-  extends Omit<ArchiveWriterOptions, 'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure' | 'onFileGone'> {
+  extends Omit<
+    ArchiveWriterOptions,
+    'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure' | 'onFileGone'
+  > {
   readonly takeBase: (signal: AbortSignal) => Promise<unknown>
   readonly configuration: { readonly intervalMs: number; readonly retentionMs: number }
   /** The interval between bases. */
@@ -43,6 +46,7 @@ export interface ContinuousBackupOptions
   readonly store: ArchiveWriterOptions['store'] & Pick<ReplicatedStore, 'getRaftStatus'>
   readonly memberStatuses: (signal: CancelSignal) => Promise<readonly MemberStatus[]>
   readonly onFailure?: (error: unknown) => void
+  readonly onBase?: (base: BaseManifest) => void
   readonly merge?: MergeTuning | undefined
   /** Undefined until the cluster has topics. */
   readonly feed?: () => RecordFeed | undefined
@@ -205,6 +209,7 @@ export class ContinuousBackup implements BaseArchive {
     this.#writer.reach(position)
 
   onBase(base: BaseManifest): void {
+    this.#options.onBase?.(base)
     this.#writer.baseTaken(base)
     this.#baseRequest.abort()
     if (this.#isRetaining) this.#pendingBase = base

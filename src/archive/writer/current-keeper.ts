@@ -7,6 +7,7 @@ import {
   mayReplace,
   readCatalogue,
   readCurrent,
+  readOffers,
   succeeds,
   type Timeline,
   unforkedId,
@@ -18,6 +19,11 @@ import type { Target } from '../target/index.js'
 const maxAbsenceMs = 60_000
 /** Reading the catalogue takes many requests, so an unchanged record is judged only this often. */
 const verdictMs = 10 * 60_000
+
+/** After a longer pause, another writer may have responded to a recovery's mark in the record. */
+const maxPauseMs = 15_000
+/** A prepared recovery can wait for days, or never start. */
+const offersCheckMs = 60_000
 
 interface Verdict {
   readonly timeline: string
@@ -36,6 +42,9 @@ export class CurrentKeeper {
   #last: Verdict | undefined
   #heldSinceMs = Number.POSITIVE_INFINITY
   #contestedMs = Number.NEGATIVE_INFINITY
+  /** When to read the offers again. Never, unless there were any. */
+  #offersDueMs = 0
+  #isUnchallenged = false
 
   /**
    * @param clusterId the one by which the caller would choose a timeline that no record names
@@ -63,6 +72,16 @@ export class CurrentKeeper {
     return (this.#last?.atMs ?? 0) - this.#heldSinceMs >= maxAbsenceMs
   }
 
+  /** Whether the last check found the caller's timeline current, and no recovery starting. */
+  get isUnchallenged(): boolean {
+    return this.#isUnchallenged
+  }
+
+  /** Call if the target may have become another archive, about which the last check says nothing. */
+  forget(): void {
+    this.#last = undefined
+  }
+
   /** Makes the caller's timeline current if it may. Otherwise, returns those that are in its way. */
   async check(timeline: string, signal?: AbortSignal): Promise<readonly Timeline[]> {
     const record = await readCurrent(this.#target, signal)
@@ -74,13 +93,25 @@ export class CurrentKeeper {
     else this.#heldSinceMs = Math.min(this.#heldSinceMs, atMs)
     // A recovery contests the record when it is prepared, and moves it only once it has a base.
     if (record?.isContested) this.#contestedMs = atMs
-    if (!isHeld || atMs - this.#contestedMs < verdictMs) await this.#confirm?.()
+    const hasPaused = last === undefined || atMs - last.atMs > maxPauseMs
+    if (!isHeld || hasPaused || atMs - this.#contestedMs < verdictMs) this.#offersDueMs = 0
+    if (!isHeld) await this.#confirm?.()
+    this.#isUnchallenged = isHeld && (await this.#findsNoSeed(atMs, signal))
     if (isHeld && !record.isContested)
       this.#last = { timeline, record, hasParent: this.hasParent, rivals: [], atMs }
     else if (isHeld || !last || !isUnchanged || atMs - last.atMs >= verdictMs) {
       this.#last = (await this.#judge(timeline, last, atMs, signal)) ?? last
     }
     return this.#last?.rivals ?? []
+  }
+
+  /** A seed dates its fork as it starts, and publishes that before it removes its offer. False if in doubt. */
+  async #findsNoSeed(atMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    if (atMs < this.#offersDueMs) return this.#offersDueMs === Number.POSITIVE_INFINITY
+    const offers = await readOffers(this.#target, signal).catch(() => undefined)
+    await this.#confirm?.()
+    this.#offersDueMs = offers?.length === 0 ? Number.POSITIVE_INFINITY : atMs + offersCheckMs
+    return offers?.every(({ seed }) => !seed?.isStarting) === true
   }
 
   /** Returns undefined while the timeline has nothing to restore. */

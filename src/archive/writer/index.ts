@@ -8,5 +8,6 @@ export {
 } from './continuous-backup.js'
 export { CurrentKeeper } from './current-keeper.js'
 export { findOwnEnd, hasMovedOn, type MovingCluster } from './left-archive.js'
+export { findOwnBases } from './starting-point.js'
 export { TargetCalls } from './target-calls.js'
 export { writesBackup } from './writer-choice.js'

@@ -1,5 +1,11 @@
 import type { AppliedLog } from '../../store/index.js'
-import { archiveFolder, parseBaseName, parseRunName } from '../format/files/names.js'
+import {
+  archiveFolder,
+  type BaseId,
+  dateOf,
+  parseBaseName,
+  parseRunName,
+} from '../format/files/names.js'
 import {
   claimKey,
   findTip,
@@ -31,6 +37,8 @@ export interface OwnTimelines {
   readonly next: string
   /** The IDs of every cluster's timelines. */
   readonly listed: ReadonlySet<string>
+  /** Oldest first. */
+  readonly bases: readonly BaseId[]
   /** The latest recovery of any cluster. */
   readonly claim?: RecoveryClaim | undefined
 }
@@ -77,7 +85,32 @@ export async function findOwnTimelines(
   if (existing[0]?.tip.isForked) next += randomDigit % 4
   const hasClaim = files.some((name) => `${archiveFolder}/${name}` === claimKey)
   const claim = hasClaim ? await readClaim(target, signal) : undefined
-  return { existing, listed, claim, next: timelineOf(bootstrap.clusterId, `${firstName}:${next}`) }
+  const bases = await ownBasesAmong(files, bootstrap)
+  return {
+    existing,
+    listed,
+    bases,
+    claim,
+    next: timelineOf(bootstrap.clusterId, `${firstName}:${next}`),
+  }
+}
+
+/** Returns the bases of a bootstrap's timelines, oldest first. */
+export async function findOwnBases(
+  target: Target,
+  bootstrap: Bootstrap,
+  signal: AbortSignal,
+): Promise<BaseId[]> {
+  return ownBasesAmong(await target.list(archiveFolder, { signal }), bootstrap)
+}
+
+async function ownBasesAmong(files: readonly string[], bootstrap: Bootstrap): Promise<BaseId[]> {
+  const bases = files.flatMap((name) => parseBaseName(name) ?? [])
+  const { found } = await findGenerations(bootstrap, async (id) => {
+    const own = bases.filter(({ timeline }) => timeline === id)
+    return own.length > 0 ? own : undefined
+  })
+  return found.flat().sort((a, b) => dateOf(a) - dateOf(b))
 }
 
 /** Calls `look` with the IDs that a bootstrap's timelines can have. Returns what it finds, newest first. */

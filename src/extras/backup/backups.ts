@@ -9,7 +9,9 @@ import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
 import type { OpenedData } from '../../member/open/open-data.js'
 import type { Topics } from '../../topics/controller/index.js'
+import type { MemberStatus } from '../../wire/index.js'
 import { AbandonedMarks } from './abandoned-marks.js'
+import type { ArchiveMemory } from './archive-memory.js'
 import { BackupAhead } from './backup-ahead.js'
 import { keepTimelineCurrent, type Recoveries } from './current-timeline.js'
 import { KeyCheck } from './key-check.js'
@@ -27,6 +29,7 @@ export class Backups {
   readonly #data: OpenedData
   readonly #configuration: BackupConfiguration
   readonly #target: Target
+  readonly #memory: ArchiveMemory
   readonly #recoveries: Recoveries
   readonly #continuous: ContinuousBackup | undefined
   readonly #recovery: RecoveryCheck | undefined
@@ -41,11 +44,13 @@ export class Backups {
     data: OpenedData,
     configuration: BackupConfiguration,
     target: Target,
+    memory: ArchiveMemory,
     recoveries: Recoveries,
   ) {
     this.#data = data
     this.#configuration = configuration
     this.#target = target
+    this.#memory = memory
     this.#recoveries = recoveries
     this.#key = new KeyCheck(data, target)
     const continuous = this.#openContinuous()
@@ -85,6 +90,7 @@ export class Backups {
       this.#data,
       this.#target,
       this.#continuous,
+      this.#memory,
       this.#recoveries,
       this.#closing.signal,
     )
@@ -108,13 +114,24 @@ export class Backups {
       isFailing: this.#scheduled?.isBackupFailing,
       isEncrypted:
         this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
-      archive: continuous?.status(this.ahead?.correct),
+      archive: continuous && {
+        ...continuous.status(this.ahead?.correct),
+        checkedMs: this.#memory.checkedMs || undefined,
+      },
     }
   }
 
   readonly #clusterStatus = (signal: CancelSignal) => {
     const { store, statuses, environment } = this.#data
     return clusterStatus({ store, statuses, clock: environment.clock }, { signal, caller: program })
+  }
+
+  /** Only the writer looks for recoveries, so the others learn from it when it last did. */
+  async #memberStatuses(signal: CancelSignal): Promise<readonly MemberStatus[]> {
+    const { members } = await this.#clusterStatus(signal)
+    const checkedMs = members.find(({ archive }) => archive?.writing)?.archive?.checkedMs
+    if (checkedMs && this.#continuous?.origin() === undefined) this.#memory.checkedMs = checkedMs
+    return members
   }
 
   readonly #onGap = (): void => {
@@ -125,7 +142,12 @@ export class Backups {
     const key = this.#key.problems()
     // Without the key, a rehearsal can only repeat that.
     const restore = key.length > 0 ? key : (this.#recovery?.problems() ?? [])
-    return [...restore, ...this.#locationProblems(), ...this.#gapProblems()]
+    return [
+      ...restore,
+      ...this.#memory.problems(),
+      ...this.#locationProblems(),
+      ...this.#gapProblems(),
+    ]
   }
 
   /** Does not quote the URL, which may contain credentials. */
@@ -169,7 +191,9 @@ export class Backups {
       memberName: configuration.name,
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
-      memberStatuses: async (signal) => (await this.#clusterStatus(signal)).members,
+      memberStatuses: (signal) => this.#memberStatuses(signal),
+      onBasesFound: (bases) => this.#memory.compare(bases),
+      onBase: (base) => void this.#memory.noteBase(base),
       onGap: this.#onGap,
       onFailure: (error) => this.#key.onFailure(error),
       compress: tuning?.archive?.compress ?? compressInThreadPool,

@@ -1,6 +1,6 @@
 import { findSharedRevision, type RevisionAt, type Timeline } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
-import { type ContinuousBackup, CurrentKeeper } from '../../archive/writer/index.js'
+import { type ContinuousBackup, CurrentKeeper, findOwnBases } from '../../archive/writer/index.js'
 import { startJob } from '../../base/async/jobs.js'
 import { program } from '../../base/caller.js'
 import { hasCode } from '../../base/errors/errors.js'
@@ -10,8 +10,10 @@ import { identityFromFlags } from '../../member/decide/facts.js'
 import type { OpenedData } from '../../member/open/open-data.js'
 import { withOwnCommand } from '../../member/recover-command.js'
 import { startsEmpty } from '../../member/startup.js'
+import type { ArchiveMemory } from './archive-memory.js'
 
 const standbyPollMs = 500
+const missingPollMs = 5000
 
 /** What the archive's writer needs of recovery. */
 export interface Recoveries {
@@ -39,6 +41,7 @@ export function keepTimelineCurrent(
   data: OpenedData,
   target: Target,
   backup: ContinuousBackup,
+  memory: ArchiveMemory,
   recoveries: Recoveries,
   signal: AbortSignal,
 ): void {
@@ -65,17 +68,25 @@ export function keepTimelineCurrent(
   })
   let isFailing = false
   let isStandby = true
+  let knownGaps = 0
+  const compareArchive = archiveComparison(data, target, memory, signal)
   startJob('keeping the timeline current', {
     clock,
     signal,
     pauseMs: () => (isStandby ? standbyPollMs : undefined),
     run: async () => {
-      const { archivedIndex, failing } = backup.status()
+      const { archivedIndex, failing, gaps } = backup.status()
+      if (archivedIndex > 0 || memory.isMissing) await compareArchive()
+      if (gaps !== knownGaps) keeper.forget()
+      knownGaps = gaps
       const origin = archivedIndex > 0 ? backup.origin() : undefined
       isStandby = origin === undefined
       // A writer that cannot begin never reads the current timeline.
       if (isStandby && failing) recoveries.askAgain()
+      const startMs = Math.floor(clock.dateMs())
       const found = origin ? await keeper.check(origin.timeline, signal) : []
+      // A bare mount point shows no recovery either.
+      if (origin && keeper.isUnchallenged && !memory.isMissing) memory.checkedMs = startMs
       if (found !== judged) {
         const reported = rival?.timeline.id
         rival = await chooseRival(data, target, found, isNew() && !keeper.hasParent, signal)
@@ -91,6 +102,26 @@ export function keepTimelineCurrent(
       isFailing = true
     },
   })
+}
+
+/** The result lists the archive once per process, and then only while it is missing. A writer also does when it starts. */
+function archiveComparison(
+  { identity, peers, environment: { clock } }: OpenedData,
+  target: Target,
+  memory: ArchiveMemory,
+  signal: AbortSignal,
+): () => Promise<void> {
+  let hasCompared = false
+  let dueMs = 0
+  return async () => {
+    if ((hasCompared && !memory.isMissing) || clock.nowMs() < dueMs) return
+    dueMs = clock.nowMs() + missingPollMs
+    const bootstrap = { clusterId: identity.clusterId, directories: peers.directory.backupOwners() }
+    // Other checks report a target that cannot be listed.
+    const bases = await findOwnBases(target, bootstrap, signal).catch(() => undefined)
+    hasCompared = true
+    if (bases !== undefined) await memory.compare(bases)
+  }
 }
 
 /** Chooses the timeline with the most revisions that this cluster lacks. One fork may be its own past. */

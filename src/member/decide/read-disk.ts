@@ -91,7 +91,9 @@ export async function readDisk(
       const own = { identity, wasForced: forced !== undefined }
       const isSuperseded = await markers.has('superseded', identity.memberId)
       const cause = (await markers.has('removed', identity.memberId))
-        ? (isSuperseded ? supersededError : removedError)(configuration, identity)
+        ? isSuperseded
+          ? supersededError(configuration, identity, markers)
+          : removedError(configuration, identity)
         : mismatch && recordedMismatchError(configuration, mismatch)
       if (!cause) return { disk: { kind: 'data', ...own } }
       const error = forced && configuration.forceNewCluster ? withSpentForce(cause, forced) : cause

@@ -728,6 +728,7 @@ export interface ArchiveStatus {
   failures: number
   stranded: boolean
   records?: string | undefined
+  checkedMs?: number | undefined
 }
 
 export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
@@ -742,6 +743,7 @@ export const ArchiveStatus: MessageCodec<ArchiveStatus> = {
     failures: init.failures ?? 0,
     stranded: init.stranded ?? false,
     records: init.records,
+    checkedMs: init.checkedMs,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -763,6 +765,7 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
   let failures = 0
   let stranded = false
   let records: string | undefined
+  let checkedMs: number | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -793,6 +796,9 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
       case 74:
         records = reader.string()
         break
+      case 80:
+        checkedMs = reader.int64()
+        break
       default:
         reader.skip(tag)
     }
@@ -807,10 +813,12 @@ function readArchiveStatus(reader: Reader): ArchiveStatus {
     failures,
     stranded,
     records,
+    checkedMs,
   }
 }
 
 function writeArchiveStatus(message: ArchiveStatus, writer: Writer): void {
+  if (message.checkedMs !== undefined) writer.int64(80, message.checkedMs)
   if (message.records !== undefined) writer.string(74, message.records)
   if (message.stranded) writer.bool(64, message.stranded)
   if (message.failures !== 0) writer.int64(56, message.failures)

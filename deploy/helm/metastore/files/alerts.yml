@@ -338,6 +338,24 @@ groups:
         annotations:
           summary: Some history cannot be restored
           description: See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.
+      - alert: MetastoreBackupMissing
+        expr: max by (job, namespace) (metastore_problem{problem="backup-missing"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: backup-missing
+        annotations:
+          summary: The backup is gone, or is another one{{ range $i, $s := printf "metastore_problem{problem='backup-missing',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory.
+      - alert: MetastoreRecoveryIgnored
+        expr: max by (job, namespace) (metastore_problem{problem="recovery-ignored"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: recovery-ignored
+        annotations:
+          summary: The backup records a recovery that did not replace this cluster
+          description: "If a rehearsal or a copy has used this backup, delete the files `continuous/CLUSTER-recovered` and `continuous/recovery` from it, which gives up nothing. If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`"
       - alert: MetastoreBackupUnused
         expr: max by (job, namespace) (metastore_problem{problem="backup-unused"} == 1)
         for: 1m

@@ -54,6 +54,20 @@ export const backupKinds = {
     remedy:
       "See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.",
   },
+  'backup-missing': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'The backup is gone, or is another one',
+    remedy:
+      "Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory.",
+  },
+  'recovery-ignored': {
+    severity: 'critical',
+    scope: 'cluster',
+    title: 'The backup records a recovery that did not replace this cluster',
+    remedy:
+      'If a rehearsal or a copy has used this backup, delete the files `continuous/CLUSTER-recovered` and `continuous/recovery` from it, which gives up nothing. If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`',
+  },
   'backup-unused': {
     severity: 'critical',
     scope: 'cluster',

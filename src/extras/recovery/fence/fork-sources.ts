@@ -10,6 +10,7 @@ import { withDeadline } from '../../../base/time/clock.js'
 import { isPeerUrl } from '../../../consensus/peers/index.js'
 import { advertisedPeerUrls } from '../../../member/configuration/index.js'
 import { openDescriber } from '../../../member/decide/ask-peers.js'
+import type { Addressed } from '../../../member/decide/find-members.js'
 import type { PeerHost } from '../../../member/peers/peer-host.js'
 import type { IdentifiedStartup } from '../../../member/startup.js'
 import { reportedHistory } from '../ancestry/peer-history.js'
@@ -26,8 +27,10 @@ interface Source {
   dueMs: number
 }
 
-/** Asks a member's own continuous backup and its own peers which recoveries they know of. */
+/** Asks a member's own continuous backup and its recorded peers which recoveries they know of. */
 export class ForkSources {
+  /** The former members that this member's own recovery still waits for. */
+  awaited: readonly Addressed[] = []
   readonly #startup: IdentifiedStartup
   readonly #peers: PeerHost
   readonly #closing: CancelSignal
@@ -50,6 +53,11 @@ export class ForkSources {
     return [...this.#sources.values()].flatMap(({ forks }) => forks ?? [])
   }
 
+  /** Leaves out a peer that has been removed since it responded. */
+  get reported(): Fork[] {
+    return this.#peerUrls.flatMap((url) => this.#sources.get(url)?.forks ?? [])
+  }
+
   /** Undefined until the backup has responded. */
   get published(): Ancestry | undefined {
     return this.#sources.get(backup)?.forks
@@ -60,19 +68,12 @@ export class ForkSources {
    * member, because a recovery may be the reason. Never rejects.
    */
   async ask(isUnhealthy = false): Promise<void> {
-    const { configuration, identity } = this.#startup
-    const members = this.#peers.recordedMembers
-    const others = members.filter(({ id }) => id !== identity.memberId)
-    const ownUrls = [
-      ...advertisedPeerUrls(configuration),
-      ...(members.find(({ id }) => id === identity.memberId)?.peerUrls ?? []),
-    ]
-    const listed = configuration.initialCluster.filter(({ name }) => name !== configuration.name)
-    const urls = [...others, ...listed]
-      .filter((each) => !isAt(each, ownUrls))
-      .flatMap(({ peerUrls }) => peerUrls.filter(isPeerUrl))
-    const isInDoubt = isUnhealthy || others.some(({ id }) => !this.#peers.isConnected(id))
-    await Promise.all([backup, ...urls].map((name) => this.#askIfDue(name, isInDoubt)))
+    const { memberId } = this.#startup.identity
+    const peers = this.#peers
+    const isInDoubt =
+      isUnhealthy ||
+      peers.recordedMembers.some(({ id }) => id !== memberId && !peers.isConnected(id))
+    await Promise.all([backup, ...this.#peerUrls].map((name) => this.#askIfDue(name, isInDoubt)))
   }
 
   /** @throws an error of the backup */
@@ -81,6 +82,19 @@ export class ForkSources {
     const target = configuration.backups?.continuous && backupTarget
     const key = recoveredKey(identity.clusterId)
     this.#record(backup, target ? await readAncestry(target, key, signal) : [])
+  }
+
+  /** Omits `--initial-cluster`, which may name a machine that has been retired and put to another use. */
+  get #peerUrls(): string[] {
+    const { configuration, identity } = this.#startup
+    const members = this.#peers.recordedMembers
+    const ownUrls = [
+      ...advertisedPeerUrls(configuration),
+      ...(members.find(({ id }) => id === identity.memberId)?.peerUrls ?? []),
+    ]
+    return [...members, ...this.awaited]
+      .filter((each) => !isAt(each, ownUrls))
+      .flatMap(({ peerUrls }) => peerUrls.filter(isPeerUrl))
   }
 
   async #askIfDue(name: string, isInDoubt: boolean): Promise<void> {

@@ -18,10 +18,12 @@ const startTimeoutMs = 3000
 const retryMs = 1000
 
 /** The claim shows that no cluster was running, so its seed publishes at once. After a timeout, it tries on while it serves. */
-export async function publishAsSeed(data: OpenedData): Promise<void> {
+export async function publishAsSeed(
+  data: OpenedData,
+): Promise<{ readonly published?: Promise<void> }> {
   const { recovery, backupTarget: target, environment, identity, cleanup } = data
   const { isClaimed, ancestry } = recovery?.seed ?? {}
-  if (!isClaimed || ancestry === undefined || target === undefined) return
+  if (!isClaimed || ancestry === undefined || target === undefined) return {}
   const closing = new AbortController()
   const { signal } = closing
   cleanup.defer(() => closing.abort())
@@ -35,8 +37,10 @@ export async function publishAsSeed(data: OpenedData): Promise<void> {
       }
     }
   }
-  if (await clusterWaitOf(data, startTimeoutMs).untilDone(keepTrying())) return
-  environment.logger.warn('cannot record the recovery in the backup; retrying', { error })
+  const published = keepTrying()
+  if (!(await clusterWaitOf(data, startTimeoutMs).untilDone(published)))
+    environment.logger.warn('cannot record the recovery in the backup; retrying', { error })
+  return { published }
 }
 
 /** The writer calls the result once no other cluster disputes its timeline. It does nothing after a success. */

@@ -1,34 +1,40 @@
 // A simulated cluster passes through these states too quickly for a check to see them.
 
 import { expect, test, vi } from 'vitest'
-import { encodeAncestry } from '../../../../src/archive/format/index.js'
+import {
+  encodeAncestry,
+  recoveredKey,
+  writeAncestry,
+} from '../../../../src/archive/format/index.js'
+import { silentLogger } from '../../../../src/base/logging/logger.js'
 import { extentAt } from '../../../../src/extras/recovery/ancestry/infer.js'
 import { originOf } from '../../../../src/extras/recovery/ancestry/peer-history.js'
 import { Fence } from '../../../../src/extras/recovery/fence/fence.js'
 import { CleanupStack, FatalErrorReporter } from '../../../../src/member/startup.js'
-import { PeerCluster, PeerHistory } from '../../../../src/wire/index.js'
 import { SimulatedClock } from '../../../sim/simulated-clock.js'
+import { bucketUrl, readerOf } from '../../../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../../../sim/world/machine.js'
 
 const identity = { clusterId: 7n, memberId: 1n }
 const bootstrap = { memberId: 1n, directoryId: 2n }
 const parent = extentAt(identity.clusterId, { index: 5, term: 1, revision: 2, timeMs: 0 })
 const replaces = [originOf(identity.clusterId, bootstrap)]
-const ancestry = encodeAncestry([
-  { id: 'f', dateMs: 1, revision: 9, parent, givenUp: [], replaces },
-])
+const forks = [{ id: 'f', dateMs: 1, revision: 9, parent, givenUp: [], replaces }]
+const ancestry = encodeAncestry(forks)
+const objects = new Map()
+const bucket = { put: async (key, bytes) => objects.set(key, bytes) }
+await writeAncestry(bucket, recoveredKey(identity.clusterId), forks)
 const caughtUp = { applied: 10, commit: 10, version: '0.9.0', ids: [1n, 2n], leaderId: 1n }
 
-/** Guards a store in the old history, beside a peer that reports the recovery. */
+/** Guards a store in the old history, whose backup has the recovery. */
 function guard(state) {
   const clock = new SimulatedClock()
-  const history = PeerHistory.create({ ancestry })
-  const response = PeerCluster.create({ ...identity, members: [{ memberId: 2n }], history })
-  const network = { openDescriber: () => ({ describe: async () => response, close: () => {} }) }
+  const backupFlags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
   const startup = {
     identity,
-    configuration: configurationOf(clusterFlags('a', ['a', 'b'])),
-    environment: { clock, network },
+    configuration: configurationOf([...clusterFlags('a', ['a', 'b']), ...backupFlags]),
+    backupTarget: readerOf(objects),
+    environment: { clock, logger: silentLogger },
     start: { kind: 'restart' },
     cleanup: new CleanupStack(),
     fatalErrors: new FatalErrorReporter(() => {}),
@@ -36,6 +42,7 @@ function guard(state) {
   const peers = {
     recordedMembers: state.ids.map((id) => ({ id, peerUrls: [] })),
     isConnected: () => true,
+    requests: { statusOf: async () => ({}) },
   }
   const store = {
     recorded: { bootstrap, ancestry: '', logEnd: { index: 10 } },
@@ -43,7 +50,7 @@ function guard(state) {
     versionOf: () => state.version,
     halt: vi.fn(),
   }
-  void new Fence(startup, peers, { onSuperseded: () => {} }).guard(store)
+  void new Fence(startup, peers, { onSuperseded: () => {} }, { checkedMs: 0 }).guard(store)
   return { clock, store }
 }
 

@@ -1,0 +1,186 @@
+// What a member remembers of its continuous backup, so that it can tell that from another one at the same URL.
+
+import { join } from 'node:path'
+import * as v from 'valibot'
+import type { BaseId } from '../../archive/format/index.js'
+import { Mutex } from '../../base/async/mutex.js'
+import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
+import { parseJson } from '../../base/encoding/parse-json.js'
+import { currentFormat } from '../../base/formats.js'
+import { hintFor, type Problem, problem } from '../../domain/problems/kinds.js'
+import { recordFileName } from '../../member/data-directory/entries.js'
+import type { Startup } from '../../member/startup.js'
+
+const seenName = 'backup-seen.json'
+/** What {@link seenName} had when the archive went missing. An operator deletes it to accept the loss. */
+const missingName = 'backup-missing.json'
+const formatVersion = currentFormat('archiveMemory')
+/** A crash can lose this much of {@link ArchiveMemory.checkedMs}. */
+const storeIntervalMs = 10_000
+
+const schema = v.object({
+  formatVersion: v.literal(formatVersion),
+  url: v.string(),
+  /** The newest base of this cluster that the member has seen there. */
+  base: v.optional(v.object({ timeline: v.string(), writer: v.string(), snapshot: v.string() })),
+  checkedMs: v.number(),
+})
+
+type Seen = v.InferOutput<typeof schema>
+
+/** No method rejects, because a disk that fails must not stop the backup. */
+export class ArchiveMemory {
+  readonly #startup: Startup
+  readonly #turns = new Mutex()
+  #seen: Seen
+  #missing: BaseId | undefined
+  /** Whether {@link missingName} was written, so that its absence is the operator's decision. */
+  #isMissingStored = false
+  #storedCheckedMs = 0
+  #isClosed = false
+
+  constructor(startup: Startup) {
+    this.#startup = startup
+    this.#seen = { formatVersion, url: startup.backupTarget?.locate() ?? '', checkedMs: 0 }
+  }
+
+  /** Call once, before any other method. */
+  async load(): Promise<void> {
+    const { configuration, cleanup } = this.#startup
+    if (!configuration.backups?.continuous) return
+    const { url } = this.#seen
+    const [seen, missing] = [await this.#read(seenName), await this.#read(missingName)]
+    // The time still applies at another URL, which is when it matters most.
+    this.#seen = seen?.url === url ? seen : { ...this.#seen, checkedMs: seen?.checkedMs ?? 0 }
+    this.#storedCheckedMs = this.checkedMs
+    this.#missing = missing?.url === url ? missing.base : undefined
+    this.#isMissingStored = this.#missing !== undefined
+    cleanup.defer(() =>
+      this.#turns.run(async () => {
+        if (this.checkedMs !== this.#storedCheckedMs) await this.#storeSeen()
+        this.#isClosed = true
+      }),
+    )
+  }
+
+  /** When this member's cluster last found no recovery in its backup, by the writer's clock. 0 if never. */
+  get checkedMs(): number {
+    return this.#seen.checkedMs
+  }
+
+  /** It may decrease, so that a clock that was ahead has no lasting effect. */
+  set checkedMs(checkedMs: number) {
+    this.#seen = { ...this.#seen, checkedMs }
+    if (Math.abs(checkedMs - this.#storedCheckedMs) < storeIntervalMs) return
+    this.#storedCheckedMs = checkedMs
+    void this.#turns.run(() => this.#storeSeen())
+  }
+
+  get isMissing(): boolean {
+    return this.#missing !== undefined
+  }
+
+  problems(): Problem[] {
+    if (!this.isMissing) return []
+    const detail = `member ${this.#startup.configuration.name} no longer finds this cluster's archive at its backup URL`
+    return [problem('backup-missing', detail)]
+  }
+
+  /** Called when this member has stored a base. */
+  noteBase(base: BaseId): Promise<void> {
+    return this.#turns.run(() => this.#remember(base))
+  }
+
+  /** @param bases are those that the target has of this cluster, oldest first */
+  compare(bases: readonly BaseId[]): Promise<void> {
+    return this.#turns.run(async () => {
+      const { base } = this.#seen
+      const missing = this.#missing
+      if (missing === undefined) {
+        if (base !== undefined && !mayHaveHeld(bases, base)) await this.#lose(base)
+      } else if (bases.some((each) => isSame(each, missing)) || (await this.#isDismissed())) {
+        this.#missing = undefined
+        await this.#attempt(missingName, (path) => this.#files.remove(path))
+      } else if (!this.#isMissingStored) await this.#storeMissing()
+      await this.#remember(bases.at(-1))
+    })
+  }
+
+  get #files() {
+    return this.#startup.environment.disk.fileSystem
+  }
+
+  async #lose(base: BaseId): Promise<void> {
+    this.#missing = base
+    await this.#storeMissing()
+    this.#startup.environment.logger.error('the backup URL no longer leads to the same archive', {
+      location: this.#seen.url,
+      snapshot: base.snapshot,
+      hint: hintFor('backup-missing'),
+    })
+  }
+
+  async #storeMissing(): Promise<void> {
+    this.#isMissingStored = await this.#write(missingName, { ...this.#seen, base: this.#missing })
+  }
+
+  async #isDismissed(): Promise<boolean> {
+    if (!this.#isMissingStored) return false
+    return (await this.#attempt(missingName, (path) => this.#files.exists(path))) === false
+  }
+
+  async #remember(newest: BaseId | undefined): Promise<void> {
+    const base = newest && {
+      timeline: newest.timeline,
+      writer: newest.writer,
+      snapshot: newest.snapshot,
+    }
+    if (isSame(base, this.#seen.base)) return
+    this.#seen = { ...this.#seen, base }
+    await this.#storeSeen()
+  }
+
+  async #storeSeen(): Promise<void> {
+    this.#storedCheckedMs = this.checkedMs
+    // Otherwise a restart would forget the loss.
+    if (!this.isMissing || this.#isMissingStored) await this.#write(seenName, this.#seen)
+  }
+
+  /** A damaged file, or one of a later release, counts as none. */
+  #read(name: string): Promise<Seen | undefined> {
+    return this.#attempt(name, async (path) => {
+      if (!(await this.#files.exists(path))) return undefined
+      const parsed = v.safeParse(schema, parseJson(String(await readWholeFile(this.#files, path))))
+      return parsed.success ? parsed.output : undefined
+    })
+  }
+
+  async #write(name: string, seen: Seen): Promise<boolean> {
+    // A directory that was emptied under a running member must stay empty, or it would not start.
+    if (!(await this.#attempt(recordFileName, (path) => this.#files.exists(path)))) return false
+    const bytes = Buffer.from(`${JSON.stringify(seen, undefined, 2)}\n`)
+    const write = (path: string) => replaceFile(this.#files, path, bytes).then(() => true)
+    return (await this.#attempt(name, write)) === true
+  }
+
+  /** Returns undefined after a failure, or without a data directory. */
+  async #attempt<T>(name: string, use: (path: string) => Promise<T>): Promise<T | undefined> {
+    const { configuration, environment } = this.#startup
+    if (configuration.dataDirectory === undefined || this.#isClosed) return undefined
+    const path = join(configuration.dataDirectory, name)
+    return use(path).catch((error: unknown) => {
+      environment.logger.debug('cannot update what is known of the backup', { path, error })
+      return undefined
+    })
+  }
+}
+
+/** Retention deletes a base only while two later ones stay. */
+function mayHaveHeld(bases: readonly BaseId[], base: BaseId): boolean {
+  const later = bases.filter(({ snapshot }) => snapshot > base.snapshot)
+  return later.length >= 2 || bases.some((each) => isSame(each, base))
+}
+
+function isSame(a: BaseId | undefined, b: BaseId | undefined): boolean {
+  return a?.timeline === b?.timeline && a?.writer === b?.writer && a?.snapshot === b?.snapshot
+}

@@ -1,0 +1,123 @@
+import { expect, test } from 'vitest'
+import { put } from '../sim/scenarios/requests.js'
+import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
+import { bucketUrl, swapObjects } from '../sim/world/bucket.js'
+import { remedyIn } from './printed.js'
+import { findingsOf, remediesOf, stopAll } from './simulated-operator.js'
+
+const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const settleMs = 12_000
+
+async function start(names = 'a', more: string[] = []) {
+  const cluster = await SimulatedCluster.start({ names: [...names], flags: [...backup, ...more] })
+  await put(cluster, 'a', 'key', 'value')
+  await cluster.advance(settleMs)
+  return cluster
+}
+
+async function restart(cluster: SimulatedCluster, meanwhile = () => {}, flags: string[] = []) {
+  const names = cluster.running
+  await stopAll(cluster)
+  meanwhile()
+  for (const name of names) cluster.launch(name, flags)
+}
+
+async function countMissing(cluster: SimulatedCluster): Promise<number> {
+  await cluster.advance(settleMs)
+  return (await findingsOf(cluster, 'a')).filter(({ id }) => id === 'backup-missing').length
+}
+
+test.for(['a', 'abc'])(
+  'a start on a bare mount point is reported until the mount (%s)',
+  async (names) => {
+    const cluster = await start(names)
+    const share = new Map(cluster.bucket.objects)
+    let bare = new Map()
+    // The second time, the mount point has the files of the first.
+    for (let round = 0; round < 2; round++) {
+      await restart(cluster, () => swapObjects(cluster.bucket, bare))
+      expect(await countMissing(cluster)).toBe(names.length)
+      await restart(cluster)
+      expect(await countMissing(cluster)).toBe(names.length)
+      bare = swapObjects(cluster.bucket, share)
+      expect(await countMissing(cluster)).toBe(0)
+    }
+  },
+)
+
+test('the report outlasts the retention period', async () => {
+  const cluster = await start('a', ['--backup-every=10s', '--backup-retention=10s'])
+  swapObjects(cluster.bucket, [])
+  await cluster.advance(90_000)
+  expect(await countMissing(cluster)).toBe(1)
+})
+
+test.for(['running', 'stopped'])(
+  'a backup that was emptied on purpose can be accepted by a %s member',
+  async (state) => {
+    const cluster = await start()
+    await restart(cluster, () => swapObjects(cluster.bucket, []))
+    expect(await countMissing(cluster)).toBe(1)
+    const remedy = remedyIn(
+      await remediesOf(cluster, 'a'),
+      'If you emptied or replaced the backup on purpose',
+    )
+    const accept = () =>
+      cluster.machine('a').disk.erase(`${dataDirectory}/${remedy.part(/delete `(.*?)`/)}`)
+    if (state === 'running') accept()
+    else await restart(cluster, accept)
+    await cluster.advance(settleMs)
+    expect(await findingsOf(cluster, 'a')).toEqual([])
+    await restart(cluster)
+    expect(await countMissing(cluster)).toBe(0)
+  },
+)
+
+test('the file to delete appears once a full disk has room', async () => {
+  const cluster = await start()
+  const { disk } = cluster.machine('a')
+  const path = `${dataDirectory}/backup-missing.json`
+  disk.capacityBytes = disk.usedBytes
+  swapObjects(cluster.bucket, [])
+  await cluster.advance(settleMs)
+  expect(disk.has(path)).toBe(false)
+  disk.capacityBytes = Infinity
+  expect([await countMissing(cluster), disk.has(path)]).toEqual([1, true])
+})
+
+test('a member stores nothing of its backup in a directory that was emptied', async () => {
+  const cluster = await start()
+  const { disk } = cluster.machine('a')
+  for (const name of ['member.json', 'backup-seen.json']) disk.erase(`${dataDirectory}/${name}`)
+  await cluster.advance(2 * settleMs)
+  expect(disk.has(`${dataDirectory}/backup-seen.json`)).toBe(false)
+})
+
+test('a new URL is no loss', async () => {
+  const cluster = await start()
+  const url = 's3://simulation/new'
+  await restart(cluster, () => cluster.addBucket(url), [`--backup-directory=${url}`])
+  expect(await countMissing(cluster)).toBe(0)
+})
+
+test('nor is a snapshot that expired while a member was down', async () => {
+  const cluster = await start('abc', ['--backup-every=10s', '--backup-retention=10s'])
+  const snapshots = [...cluster.bucket.objects.keys()].filter((key) => key.endsWith('.base'))
+  await cluster.stop('c')
+  await cluster.advance(90_000)
+  expect(snapshots.filter((key) => cluster.bucket.objects.has(key))).toEqual([])
+  await cluster.start('c')
+  expect(await countMissing(cluster)).toBe(0)
+})
+
+test('nor is a member with a backup of its own, which has never held the archive', async () => {
+  const cluster = await start('abc')
+  await cluster.stop('c')
+  await cluster.start('c', ['--backup-directory=/backups'])
+  for (const name of 'ab') {
+    await cluster.stop(name)
+    await cluster.advance(settleMs)
+    await cluster.start(name)
+  }
+  expect(await countMissing(cluster)).toBe(0)
+})
