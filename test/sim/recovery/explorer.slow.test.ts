@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { formatScenario, shrink } from '../run/exploration.js'
 import { runRecoverySeed } from './explore.js'
 import { recoveryBugs } from './planted-bugs.js'
+import { regressions } from './regressions.js'
 import { parseScenario } from './scenario.js'
 
 const scenarios = new Set([
@@ -25,19 +26,14 @@ test.for([...scenarios])('the rules hold for %s', async (steps) => {
   expect((await runRecoverySeed(1, { steps })).failure).toBeUndefined()
 })
 
-/** Each has found a fault that depends on its timing. */
-const regressions = [
-  9500631, 9501363, 9501960, 9502240, 9801509, 10001492, 10100214, 10200395, 10300776, 10400063,
-  10500207,
-]
+test.for(regressions)('no longer finds that $fault (seed $seed)', async ({ seed, steps }) => {
+  expect((await runRecoverySeed(seed, { steps })).failure).toBeUndefined()
+})
 
-test.for([...Array.from({ length: 10 }, (_, at) => at + 1), ...regressions])(
-  'seed %i passes',
-  async (seed) => {
-    const { failure } = await runRecoverySeed(seed)
-    expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
-  },
-)
+test.for(Array.from({ length: 10 }, (_, at) => at + 1))('seed %i passes', async (seed) => {
+  const { failure } = await runRecoverySeed(seed)
+  expect(failure, `npm run sim -- --recovery --seed ${seed} --shrink`).toBeUndefined()
+})
 
 test('a failure shrinks to the steps that it needs', async () => {
   using _bug = recoveryBugs.find(({ violation }) => violation.startsWith('rule 5')).inject()

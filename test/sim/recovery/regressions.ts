@@ -1,0 +1,68 @@
+/** The steps are stored, because a new kind of step changes what a seed draws. The seed decides only the timing. */
+export const regressions = [
+  {
+    fault: 'a second recovery gives up records without naming them',
+    seed: 1,
+    steps:
+      '5 backup topics: reassign e, recreate-topic, blackout, recover e any, recover b local, recover c cluster, start abd, kill b, blackout, wait, prepare bd any, recover b any, race, wait',
+  },
+  {
+    fault: 'a second recovery gives up records without naming them',
+    seed: 9501363,
+    steps:
+      '3 backup auto topics: partition b, blackout, interrupt b local 1, backup-up, move abc, recover b any, recover a cluster, blackout, wipe ab, race, backup-down, interrupt a local 5, recover b any',
+  },
+  {
+    fault: 'a second recovery gives up records without naming them',
+    seed: 9501960,
+    steps: '3 backup users topics: race, restrict, blackout, recover b backup, replicas 33',
+  },
+  {
+    fault: 'a second recovery gives up records without naming them',
+    seed: 9502240,
+    steps:
+      '5 backup auto wal users: restrict, fill d, restrict, blackout, recover c any, backup-down, start bc, backup-damage 40, restrict, wipe cde, race, old-disk b, wait, backup-up, fill d',
+  },
+  {
+    fault: 'a removed member joins a cluster that has returned on old disks',
+    seed: 9801509,
+    steps:
+      '3: recover c any, start abc, partition c, blackout, recover b any, recover b local, start abc, old-disk b',
+  },
+  {
+    fault: "members of another cluster count towards a peer's quorum",
+    seed: 10001492,
+    steps:
+      '5 users: prepare a any, restrict, blackout, recover d local, recover d cluster, move e, damage d, restrict, blackout, wipe ade, interrupt a cluster 32, keep-access d local, keep-access c local, restrict',
+  },
+  {
+    fault: 'an offer is dropped when a member without a quorum writes the backup',
+    seed: 10100214,
+    steps:
+      '3 backup auto topics: fill a, old-disk c, partition c, blackout, recover a local, backup-damage 14, recover c backup, fill b, race, backup-damage 3, wait, blackout, recover c local, damage a, kill bc, reassign c, reassign a',
+  },
+  {
+    fault: 'an offer is dropped when a member without a quorum writes the backup',
+    seed: 10200395,
+    steps:
+      '3 backup keys auto: fill b, backup-read-only, partition b, blackout, backup-read-only, recover c local, wait, start a, wipe c, change-key c',
+  },
+  {
+    fault: 'a join after a return to an earlier state gives up records without naming them',
+    seed: 10300776,
+    steps:
+      '3 backup auto wal users topics: reassign c, start abc, restrict, blackout, prepare c to, keep-access b any, kill b, restrict, blackout, backup-down, recover a to, backup-down, start abc, damage b',
+  },
+  {
+    fault: 'two seeds both serve, because one was overtaken before it had a timeline',
+    seed: 10400063,
+    steps:
+      '3 backup auto: kill b, blackout, recover a any, start a, wait, damage a, partition a, kill b, race, start c, start ab',
+  },
+  {
+    fault: 'a plan omits the records of a history that it gives up',
+    seed: 10500207,
+    steps:
+      '3 backup topics: recover a local, wipe c, recover b local, boot-copy b, prepare abc local, move ab, partition c, blackout, wipe b, prepare b any, recover b backup, replicas 108, replicas 6',
+  },
+]
