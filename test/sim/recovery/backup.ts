@@ -5,7 +5,7 @@ import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { RangeRequest } from '../../../src/wire/index.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { SimulatedDisk } from '../simulated-disk.js'
-import { readerOf, type SimulatedBucket } from '../world/bucket.js'
+import { readerOf, type SimulatedBucket, swapObjects } from '../world/bucket.js'
 
 export const keyFile = '/keys/backup.key'
 export const writtenRange = { key: Buffer.from('k'), rangeEnd: Buffer.from('l') }
@@ -24,6 +24,7 @@ export class Backup {
   access: 'working' | 'unreachable' | 'read-only' = 'working'
   /** How often it was damaged or replaced with an old copy. */
   losses = 0
+  isDamaged = false
   /** The number of uploads and deletions. */
   changes = 0
   /** As of the last {@link audit}. */
@@ -72,7 +73,14 @@ export class Backup {
     })
   }
 
+  /** Returns what it held. */
+  swap(objects: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
+    this.#hasChanged = true
+    return swapObjects(this.#bucket, objects)
+  }
+
   damage(number: number): Promise<void> {
+    this.isDamaged = true
     return this.#lose((objects) => {
       const files = [...objects].filter(([name]) => /(\.seg|\.db|-offer)$/.test(name))
       if (files.length === 0) return

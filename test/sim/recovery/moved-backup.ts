@@ -18,19 +18,24 @@ function addTarget(site: Site): string {
   return url
 }
 
-/** Moves a healthy cluster's backup and moves it back, one member at a time. */
-export async function moveBackup({ site, oracle }: Stage): Promise<void> {
-  const { backup, names, backupUrl: firstUrl } = site
-  const isWhole = () => oracle.groups[0]?.names.length === names.length
-  if (!isWhole() || backup.access !== 'working' || backup.losses > 0) return
+/** Whether every member serves, and neither they nor the backup have a problem. */
+export async function isHealthy({ site, oracle }: Stage): Promise<boolean> {
+  const { backup, names } = site
+  const isWhole = oracle.groups[0]?.names.length === names.length
+  if (!isWhole || backup.access !== 'working' || backup.losses > 0) return false
   for (const name of names) {
-    if (site.hasMoved(name) || site.machine(name).disk.capacityBytes !== Infinity) return
+    if (site.hasMoved(name) || site.machine(name).disk.capacityBytes !== Infinity) return false
   }
   await site.wait(3000)
-  if ((await site.findings(names[0]))?.length !== 0) return
+  if ((await site.findings(names[0]))?.length !== 0) return false
   // A forked archive is not restored automatically, whether it is marked or not.
-  if (oracle.ledger.mayMissFork && (await backup.audit().then(() => backup.held.length === 0)))
-    return
+  return !oracle.ledger.mayMissFork || backup.audit().then(() => backup.held.length > 0)
+}
+
+/** Moves a healthy cluster's backup and moves it back, one member at a time. */
+export async function moveBackup({ site, oracle }: Stage): Promise<void> {
+  const { names, backupUrl: firstUrl } = site
+  if (!(await isHealthy({ site, oracle }))) return
   const moveTo = async (url: string) => {
     site.backupUrl = url
     for (const name of names) {

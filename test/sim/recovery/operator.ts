@@ -1,6 +1,6 @@
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
-import { peerUrlOf } from '../world/machine.js'
+import { dataDirectory, peerUrlOf } from '../world/machine.js'
 import type { Oracle } from './oracle.js'
 import type { CommandResult, Site } from './site.js'
 
@@ -159,6 +159,7 @@ export class Operator {
       if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
       if (findings.some(({ id }) => id === 'recovery-disabled-auth'))
         await site.attempt(enableAuth(site.store('a'), { users: {} }), 10_000)
+      if (waitMs > 4000) this.#acceptBackup(findings)
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)
@@ -168,6 +169,15 @@ export class Operator {
         await oracle.records.acceptLosses('a')
       if (waitMs > 32_000) return obstacle
       await site.wait(waitMs)
+    }
+  }
+
+  /** The backup was replaced with an older copy, and nothing better is left. */
+  #acceptBackup(findings: readonly { detail: string; remedy: string }[]): void {
+    for (const { detail, remedy } of findings) {
+      const file = /delete `(\S+)` in the member's data directory/.exec(remedy)?.[1]
+      if (file)
+        this.site.machine(/^member (\w)/.exec(detail)[1]).disk.erase(`${dataDirectory}/${file}`)
     }
   }
 
@@ -195,7 +205,7 @@ export class Operator {
 
   async #isBackedUp(keys: readonly string[]): Promise<boolean> {
     const { backup } = this.site
-    if (!this.site.has('backup') || backup.losses > 0) return true
+    if (!this.site.has('backup') || backup.isDamaged) return true
     await backup.audit()
     return keys.every((key) => backup.held.includes(key))
   }

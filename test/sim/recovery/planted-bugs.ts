@@ -2,7 +2,9 @@ import { vi } from 'vitest'
 import * as succession from '../../../src/archive/format/catalogue/succession.js'
 import * as ancestry from '../../../src/archive/format/files/ancestry.js'
 import * as moment from '../../../src/archive/replay/moment.js'
+import { RecordWriter } from '../../../src/archive/writer/record-writer.js'
 import * as offsets from '../../../src/domain/keys/consumer-offsets.js'
+import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 import * as backupUrls from '../../../src/extras/backup/backup-urls.js'
 import * as parents from '../../../src/extras/backup/restore/restore-parent.js'
 import * as compare from '../../../src/extras/recovery/ancestry/compare.js'
@@ -113,6 +115,24 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     steps: '3 backup topics: wait, backup-down, wipe bc, backup-up, recover a local',
     violation: 'rule 13, a consumer skips records',
     inject: () => vi.spyOn(offsets, 'withOffsetsUpTo').mockReturnValue(undefined),
+  },
+  {
+    name: 'a cluster forgets that it has used its backup',
+    steps: '1 backup: drill-on-copy 1',
+    violation: 'rule 3, a drill stops production',
+    inject: () => vi.spyOn(ArchiveMemory.prototype, 'checkedMs', 'get').mockReturnValue(0),
+  },
+  {
+    name: 'a member forgets its archive',
+    steps: '1 backup: remount 1',
+    violation: 'rule 14, a bare mount point passes for the backup',
+    inject: () => vi.spyOn(ArchiveMemory.prototype, 'compare').mockResolvedValue(),
+  },
+  {
+    name: 'the writer ignores vanished record files',
+    steps: '1 backup topics: remount 2',
+    violation: 'rule 14, a backup that is up to date lacks writes',
+    inject: () => vi.spyOn(RecordWriter.prototype, 'forgetEnd').mockReturnValue(),
   },
 ]
 

@@ -95,12 +95,16 @@ export class RecordOracle {
     const { site } = this
     this.#current.clear()
     await this.observe(groups)
-    const isSaved = () =>
-      [...this.#current.values()].flat().every((each) => site.backup.hasRecord(each) ?? true)
-    for (let seconds = 0; site.has('backup') && !isSaved(); seconds++) {
+    for (let seconds = 0; site.has('backup') && this.unarchived.length > 0; seconds++) {
       if (seconds === 15) return this.report(11, 'records do not reach the backup', '')
       await site.wait(1000)
     }
+  }
+
+  /** The records that the partitions served last, and that the backup provably lacks. */
+  get unarchived(): string[] {
+    const served = [...this.#current.values()].flat()
+    return served.filter((each) => this.site.backup.hasRecord(each) === false)
   }
 
   forget(name: string): void {

@@ -10,6 +10,7 @@ import type { Operator } from './operator.js'
 import type { Oracle } from './oracle.js'
 import { rebuild, rehearse } from './second-cluster.js'
 import type { Feature, Site } from './site.js'
+import { drillOnCopy, remount } from './swapped-backup.js'
 
 export interface Stage {
   readonly site: Site
@@ -94,6 +95,8 @@ export const steps: Record<string, Step> = {
   'backup-damage': step(1, ['count'], ({ site }, at) => site.backup.damage(Number(at)), 'backup'),
   'move-backup': step(1, [], moveBackup, 'backup'),
   'clone-own-url': step(1, ['one', 'count'], cloneWithOwnUrl, 'backup'),
+  remount: step(2, ['count'], remount, 'backup'),
+  'drill-on-copy': step(2, ['count'], drillOnCopy, 'backup'),
   'change-key': step(20, ['some'], changeKey, 'keys'),
 
   reassign: step(
