@@ -59,8 +59,12 @@ const abandonedAfterMs = 24 * 3_600_000
  * Lists the backups in a target, oldest first. Empty objects in `owners/` record who wrote each:
  * `<snapshot>.<directory ID>.part` reserves the name, and `<snapshot>.<bootstrap ID>` follows once
  * the snapshot is verified. This member must not be writing a backup.
+ * @param isStale whether another member's upload has stayed unfinished for long, whatever its date
  */
-export async function listBackups(shared: SharedTarget): Promise<Backup[]> {
+export async function listBackups(
+  shared: SharedTarget,
+  isStale: (snapshot: string) => boolean = () => false,
+): Promise<Backup[]> {
   const found = new Map<string, { files: string[]; markers: Marker[] }>()
   const entryOf = (snapshot: string) => {
     const entry = found.get(snapshot) ?? { files: [], markers: [] }
@@ -74,7 +78,10 @@ export async function listBackups(shared: SharedTarget): Promise<Backup[]> {
     if (snapshot !== undefined) entryOf(snapshot).files.push(name)
   }
   return [...found]
-    .flatMap(([snapshot, { files, markers }]) => classify(shared, snapshot, files, markers) ?? [])
+    .flatMap(
+      ([snapshot, { files, markers }]) =>
+        classify(shared, snapshot, files, markers, isStale(snapshot)) ?? [],
+    )
     .sort((a, b) => a.dateMs - b.dateMs)
 }
 
@@ -83,12 +90,13 @@ function classify(
   snapshot: string,
   files: readonly string[],
   all: readonly Marker[],
+  isStale: boolean,
 ): Backup | undefined {
   const dateMs = snapshotDateMs(snapshot)
   if (dateMs === undefined) return undefined
   const own = all.filter(({ directoryId }) => owner.isOfCluster(directoryId))
   const markers = own.filter(({ isVerified }) => isVerified).map(({ key }) => key)
-  const isOver = markers.length > 0 || nowMs() - dateMs > abandonedAfterMs
+  const isOver = markers.length > 0 || (isStale && nowMs() - dateMs > abandonedAfterMs)
   const reservations = own
     .filter((each) => !each.isVerified && (isOver || each.directoryId === owner.directoryId))
     .map(({ key }) => key)

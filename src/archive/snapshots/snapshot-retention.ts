@@ -1,6 +1,7 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
+import type { Clock } from '../../base/time/clock.js'
 import { findExpired, listBaseSnapshots, recordsName } from '../format/index.js'
 import { isAccessFailure, openObject } from '../target/index.js'
 import { type Fingerprint, mayContinue, readFingerprint } from './fingerprint.js'
@@ -12,6 +13,7 @@ export interface SnapshotRetentionOptions extends SharedTarget {
     readonly keep: number
     readonly includesRecords: boolean
   }
+  readonly clock: Pick<Clock, 'nowMs'>
   readonly logger: Logger
 }
 
@@ -20,6 +22,8 @@ const lateManifestMs = 60_000
 /** The failed attempts that cannot be deleted, from which on the pause between attempts doubles. */
 const maxPromptAttempts = 3
 const firstPauseMs = 60_000
+/** To a member whose wall clock is far ahead, an upload that has just begun looks abandoned. */
+const staleUploadMs = 3_600_000
 
 /**
  * Applies `--backup-keep` to the snapshots that this cluster owns, and deletes what its failed
@@ -29,6 +33,8 @@ export class SnapshotRetention {
   readonly #options: SnapshotRetentionOptions
   /** Snapshots that were meant to be bases, with the time at which their manifest failed. */
   readonly #failedBases = new Map<string, number>()
+  /** When each unfinished upload of another member was first listed. */
+  #uploads = new Map<string, number>()
   #reportedUnowned = 0
   #hasReportedForeign = false
 
@@ -38,8 +44,15 @@ export class SnapshotRetention {
 
   /** Oldest first. Ignores backups that a wrong clock has dated far in the future. */
   async list(): Promise<Backup[]> {
-    const { dateMs, configuration } = this.#options
-    const backups = await listBackups(this.#options)
+    const { clock, dateMs, configuration } = this.#options
+    const nowMs = clock.nowMs()
+    const seenMs = (snapshot: string) => this.#uploads.get(snapshot) ?? nowMs
+    const backups = await listBackups(
+      this.#options,
+      (name) => nowMs - seenMs(name) >= staleUploadMs,
+    )
+    const unfinished = backups.filter(({ state }) => state === 'uploading' || state === 'failed')
+    this.#uploads = new Map(unfinished.map(({ snapshot }) => [snapshot, seenMs(snapshot)]))
     return backups.filter((backup) => backup.dateMs <= dateMs() + configuration.everyMs)
   }
 

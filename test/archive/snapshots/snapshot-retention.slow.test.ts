@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { decodeBase, encodeBase, snapshotName } from '../../../src/archive/format/index.js'
+import { SnapshotRetention } from '../../../src/archive/snapshots/index.js'
 import { maxStallMs } from '../../../src/archive/snapshots/stall-limit.js'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
@@ -138,6 +139,26 @@ test.each([
   await member.next()
   expect(minutesOf(await listArchive(folder.path))).toEqual(['01'])
   expect(await listArchive(folder.path, 'owners')).toEqual([expect.stringMatching(/\.db\.1$/)])
+})
+
+test("a member whose clock is far ahead leaves another's upload alone for an hour", async () => {
+  await using folder = await temporaryFolder('bucket')
+  const target = await openTarget(folder.path)
+  const name = snapshotName(0)
+  for (const key of [`owners/${name}.2.part`, name]) await target.put(key, Buffer.of())
+  let nowMs = 0
+  const retention = new SnapshotRetention({
+    target,
+    owner: { directoryId: 1n, isOfCluster: () => true },
+    configuration: { everyMs: minuteMs, keep: 1 },
+    clock: { nowMs: () => nowMs },
+    dateMs: () => Date.UTC(2040, 0),
+    signal: new AbortController().signal,
+  })
+  for (nowMs of [0, 59 * minuteMs, 60 * minuteMs]) {
+    await retention.beforeAttempt()
+    expect((await listArchive(folder.path)).includes(name)).toBe(nowMs < 60 * minuteMs)
+  }
 })
 
 test('a target that hangs holds neither the snapshot nor the shutdown', async () => {
