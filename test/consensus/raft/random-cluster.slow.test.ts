@@ -248,7 +248,8 @@ class RandomCluster {
 
   #work(member: TestMember): void {
     for (let turn = 0; member.raft.hasReady() || member.writes.length > 0; turn++) {
-      if (turn === 100) throw new Error('broken promise: work ends')
+      // A Ready may have room for only one committed entry.
+      if (turn > 100 + member.raft.logStatus.lastIndex) throw new Error('broken promise: work ends')
       if (member.raft.hasReady()) this.#take(member)
       while (member.writes.length > 0) this.#cluster.persist(member)
     }
