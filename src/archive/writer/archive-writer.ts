@@ -70,8 +70,8 @@ export interface ArchiveWriterOptions {
   readonly intervalMs: number
   /** Takes a base for {@link ArchiveWriter.origin}, and reports it to `baseTaken`. */
   readonly takeBase: () => Promise<unknown>
-  /** Awaited with the bases that the target has of this cluster, before this member writes to it. */
-  readonly onBasesFound?: (bases: readonly BaseId[]) => Promise<void>
+  /** Called before the target is listed. The result is awaited with this cluster's bases, before anything is written. */
+  readonly beginListing?: () => (bases: readonly BaseId[]) => Promise<void>
   /** Called before this member writes to a history that exists. */
   readonly onTakeover: (predecessor: Origin) => void
   readonly onFailure: (error: unknown) => void
@@ -422,12 +422,13 @@ export class ArchiveWriter {
     // it first keeps the listing fresh.
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const bootstrap = { clusterId, directories: await directories() }
+    const onListed = this.#options.beginListing?.()
     const timelines = await this.#call(2 * timeoutMs, (signal) =>
       findOwnTimelines(target, bootstrap, this.#id, signal, (timeline) =>
         hasForkedFrom(target, timeline, this.#options.ancestry?.() ?? [], signal),
       ),
     )
-    await this.#options.onBasesFound?.(timelines.bases)
+    await onListed?.(timelines.bases)
     if (mustCatchUp) await store.readIndex({ signal: this.#closing })
     const found = await chooseStartingPoint(timelines, log, this.#reader)
     const { claim } = timelines

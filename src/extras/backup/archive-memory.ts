@@ -91,10 +91,16 @@ export class ArchiveMemory {
     return this.#turns.run(() => this.#remember(base))
   }
 
-  /** @param bases are those that the target has of this cluster, oldest first */
-  compare(bases: readonly BaseId[]): Promise<void> {
+  /** Call before a listing. The result takes the bases that it shows of this cluster, oldest first. */
+  beginListing(): (bases: readonly BaseId[]) => Promise<void> {
+    const { base } = this.#seen
+    return (bases) => this.#compare(base, bases)
+  }
+
+  #compare(base: BaseId | undefined, bases: readonly BaseId[]): Promise<void> {
     return this.#turns.run(async () => {
-      const { base } = this.#seen
+      // The listing may be older than a base that was seen meanwhile.
+      if (base !== this.#seen.base) return
       const missing = this.#missing
       if (missing === undefined) {
         if (base !== undefined && !mayHaveHeld(bases, base)) await this.#lose(base)

@@ -192,7 +192,7 @@ export class Backups {
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: (signal) => this.#memberStatuses(signal),
-      onBasesFound: (bases) => this.#memory.compare(bases),
+      beginListing: () => this.#memory.beginListing(),
       onBase: (base) => void this.#memory.noteBase(base),
       onGap: this.#onGap,
       onFailure: (error) => this.#key.onFailure(error),

@@ -117,10 +117,11 @@ function archiveComparison(
     if ((hasCompared && !memory.isMissing) || clock.nowMs() < dueMs) return
     dueMs = clock.nowMs() + missingPollMs
     const bootstrap = { clusterId: identity.clusterId, directories: peers.directory.backupOwners() }
+    const compare = memory.beginListing()
     // Other checks report a target that cannot be listed.
     const bases = await findOwnBases(target, bootstrap, signal).catch(() => undefined)
     hasCompared = true
-    if (bases !== undefined) await memory.compare(bases)
+    if (bases !== undefined) await compare(bases)
   }
 }
 

@@ -126,7 +126,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     name: 'a member forgets its archive',
     steps: '1 backup: remount 1',
     violation: 'rule 14, a bare mount point passes for the backup',
-    inject: () => vi.spyOn(ArchiveMemory.prototype, 'compare').mockResolvedValue(),
+    inject: () => vi.spyOn(ArchiveMemory.prototype, 'beginListing').mockReturnValue(async () => {}),
   },
   {
     name: 'the writer ignores vanished record files',
