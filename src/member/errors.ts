@@ -118,12 +118,14 @@ function wayBack(flags: Flags, { memberId, clusterId }: MemberIdentity, markers:
   const paths = (['removed', 'superseded'] as const).map((kind) =>
     shellWord(resolve(markers.pathOf(kind, memberId))),
   )
-  const inBackup = `, correct --backup-directory if it has changed, and delete any file continuous/${toHexId(clusterId)}-recovered from the backup`
+  const inBackup = `, correct --backup-directory if it has changed, and delete any files continuous/${toHexId(clusterId)}-recovered and continuous/recovery from the backup`
+  const afterwards =
+    ' If the status then reports backup-not-current, delete continuous/current from the backup.'
   return [
     'If nobody has recovered this cluster, and that was a rehearsal or a copy, continue without a loss:',
     `1. Stop the rehearsal${flags.backups?.continuous ? inBackup : ''}.`,
     `2. On this machine, run: rm ${paths.join(' ')}`,
-    '3. Start the member.',
+    `3. Start the member.${flags.backups?.continuous ? afterwards : ''}`,
   ].join('\n')
 }
 
