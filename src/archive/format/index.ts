@@ -1,6 +1,7 @@
 export {
   listBaseSnapshots,
   readApplyState,
+  readBaseManifest,
   readBaseSnapshot,
   verifyBase,
 } from './catalogue/bases.js'

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path'
 import * as v from 'valibot'
-import type { BaseId } from '../../archive/format/index.js'
+import { type BaseId, type BaseManifest, readBaseManifest } from '../../archive/format/index.js'
 import { Mutex } from '../../base/async/mutex.js'
 import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
 import { parseJson } from '../../base/encoding/parse-json.js'
@@ -23,6 +23,8 @@ const schema = v.object({
   url: v.string(),
   /** The newest base of this cluster that the member has seen there. */
   base: v.optional(v.object({ timeline: v.string(), writer: v.string(), snapshot: v.string() })),
+  /** The member's applied index when it first saw that base. */
+  index: v.optional(v.number()),
   checkedMs: v.number(),
 })
 
@@ -87,33 +89,61 @@ export class ArchiveMemory {
   }
 
   /** Called when this member has stored a base. */
-  noteBase(base: BaseId): Promise<void> {
-    return this.#turns.run(() => this.#remember(base))
+  noteBase(base: BaseManifest): Promise<void> {
+    return this.#turns.run(() => this.#remember(base, base.position.index))
   }
 
   /** Call before a listing. The result takes the bases that it shows of this cluster, oldest first. */
-  beginListing(): (bases: readonly BaseId[]) => Promise<void> {
+  beginListing(
+    appliedIndex: number,
+    signal: AbortSignal,
+  ): (bases: readonly BaseId[]) => Promise<void> {
     const { base } = this.#seen
-    return (bases) => this.#compare(base, bases)
+    return (bases) => this.#compare(base, bases, appliedIndex, signal)
   }
 
-  #compare(base: BaseId | undefined, bases: readonly BaseId[]): Promise<void> {
+  #compare(
+    base: BaseId | undefined,
+    bases: readonly BaseId[],
+    appliedIndex: number,
+    signal: AbortSignal,
+  ): Promise<void> {
     return this.#turns.run(async () => {
       // The listing may be older than a base that was seen meanwhile.
       if (base !== this.#seen.base) return
       const missing = this.#missing
       if (missing === undefined) {
-        if (base !== undefined && !mayHaveHeld(bases, base)) await this.#lose(base)
+        if (base !== undefined && !(await this.#mayHaveHeld(bases, base, signal)))
+          await this.#lose(base)
       } else if (bases.some((each) => isSame(each, missing)) || (await this.#isDismissed())) {
         this.#missing = undefined
         await this.#attempt(missingName, (path) => this.#files.remove(path))
       } else if (!this.#isMissingStored) await this.#storeMissing()
-      await this.#remember(bases.at(-1))
+      await this.#remember(bases.at(-1), appliedIndex)
     })
   }
 
   get #files() {
     return this.#startup.environment.disk.fileSystem
+  }
+
+  /** Retention deletes a base only while two later ones stay. A wrong clock can date those earlier. */
+  async #mayHaveHeld(
+    bases: readonly BaseId[],
+    base: BaseId,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const later = bases.filter(({ snapshot }) => snapshot > base.snapshot)
+    if (later.length >= 2 || bases.some((each) => isSame(each, base))) return true
+    const { backupTarget } = this.#startup
+    const { index } = this.#seen
+    if (bases.length < 2 || backupTarget === undefined || index === undefined) return false
+    for (const each of bases.toReversed()) {
+      const manifest = await readBaseManifest(backupTarget, each, signal).catch(() => undefined)
+      if (manifest === undefined) return false
+      if (manifest.position.index > index) return true
+    }
+    return false
   }
 
   async #lose(base: BaseId): Promise<void> {
@@ -135,14 +165,14 @@ export class ArchiveMemory {
     return (await this.#attempt(missingName, (path) => this.#files.exists(path))) === false
   }
 
-  async #remember(newest: BaseId | undefined): Promise<void> {
+  async #remember(newest: BaseId | undefined, index: number): Promise<void> {
     const base = newest && {
       timeline: newest.timeline,
       writer: newest.writer,
       snapshot: newest.snapshot,
     }
     if (isSame(base, this.#seen.base)) return
-    this.#seen = { ...this.#seen, base }
+    this.#seen = { ...this.#seen, base, index }
     await this.#storeSeen()
   }
 
@@ -179,12 +209,6 @@ export class ArchiveMemory {
       return undefined
     })
   }
-}
-
-/** Retention deletes a base only while two later ones stay. */
-function mayHaveHeld(bases: readonly BaseId[], base: BaseId): boolean {
-  const later = bases.filter(({ snapshot }) => snapshot > base.snapshot)
-  return later.length >= 2 || bases.some((each) => isSame(each, base))
 }
 
 function isSame(a: BaseId | undefined, b: BaseId | undefined): boolean {

@@ -192,7 +192,8 @@ export class Backups {
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: (signal) => this.#memberStatuses(signal),
-      beginListing: () => this.#memory.beginListing(),
+      beginListing: () =>
+        this.#memory.beginListing(store.appliedLog?.last.index ?? 0, this.#closing.signal),
       onBase: (base) => void this.#memory.noteBase(base),
       onGap: this.#onGap,
       onFailure: (error) => this.#key.onFailure(error),

@@ -106,7 +106,7 @@ export function keepTimelineCurrent(
 
 /** The result lists the archive once per process, and then only while it is missing. A writer also does when it starts. */
 function archiveComparison(
-  { identity, peers, environment: { clock } }: OpenedData,
+  { identity, peers, store, environment: { clock } }: OpenedData,
   target: Target,
   memory: ArchiveMemory,
   signal: AbortSignal,
@@ -117,7 +117,7 @@ function archiveComparison(
     if ((hasCompared && !memory.isMissing) || clock.nowMs() < dueMs) return
     dueMs = clock.nowMs() + missingPollMs
     const bootstrap = { clusterId: identity.clusterId, directories: peers.directory.backupOwners() }
-    const compare = memory.beginListing()
+    const compare = memory.beginListing(store.appliedLog?.last.index ?? 0, signal)
     // Other checks report a target that cannot be listed.
     const bases = await findOwnBases(target, bootstrap, signal).catch(() => undefined)
     hasCompared = true

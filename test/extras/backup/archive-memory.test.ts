@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { encodeBase } from '../../../src/archive/format/index.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 
@@ -7,9 +8,37 @@ const base = { timeline: 'a', writer: 'b', snapshot: 'metastore-2030-01-01T00-00
 test('a listing that began before a base was stored need not show it', async () => {
   const memory = new ArchiveMemory({ configuration: {}, environment: { logger: silentLogger } })
   const onListed = memory.beginListing()
-  await memory.noteBase(base)
+  await memory.noteBase({ ...base, position: { index: 20 } })
   await onListed([])
   expect(memory.isMissing).toBe(false)
   await memory.beginListing()([])
   expect(memory.isMissing).toBe(true)
+})
+
+test.for([
+  { indexes: [30, 40], isMissing: false, archive: 'has continued under a slow clock' },
+  { indexes: [5, 10], isMissing: true, archive: 'is an older copy' },
+  { indexes: [30], isMissing: true, archive: 'has just begun' },
+])('a base is gone, and the archive $archive', async ({ indexes, isMissing }) => {
+  const others = indexes.map((index, at) => ({
+    ...base,
+    snapshot: `metastore-2020-01-01T00-00-0${at}.000Z.db`,
+    clusterId: '1',
+    position: { index, term: 1, revision: index, timeMs: 0 },
+    sizeBytes: 0,
+    sha256: '',
+    hashes: [],
+  }))
+  const files = others.map((each) => encodeBase(each, Buffer.alloc(0)))
+  const memory = new ArchiveMemory({
+    configuration: {},
+    environment: { logger: silentLogger },
+    backupTarget: {
+      locate: () => '',
+      get: async (key) => files.find((file) => file.key === key).bytes,
+    },
+  })
+  await memory.noteBase({ ...base, position: { index: 20 } })
+  await memory.beginListing(50)(others)
+  expect(memory.isMissing).toBe(isMissing)
 })

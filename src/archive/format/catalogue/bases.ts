@@ -3,8 +3,13 @@ import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
 import { damaged } from '../../target/index.js'
-import { type BaseManifest, decodeApplyState } from '../files/manifests.js'
-import { archiveFolder, baseKey, parseBaseName } from '../files/names.js'
+import {
+  type BaseManifest,
+  decodeApplyState,
+  decodeBase,
+  maxManifestHeaderBytes,
+} from '../files/manifests.js'
+import { archiveFolder, type BaseId, baseKey, parseBaseName } from '../files/names.js'
 
 const digestBytes = 32
 
@@ -18,6 +23,15 @@ export async function listBaseSnapshots(
   const bases = names.flatMap((name) => parseBaseName(name) ?? [])
   const wanted = bases.filter((base) => timeline === undefined || base.timeline === timeline)
   return new Set(wanted.map(({ snapshot }) => snapshot))
+}
+
+export async function readBaseManifest(
+  target: Target,
+  base: BaseId,
+  signal?: AbortSignal,
+): Promise<BaseManifest> {
+  const key = baseKey(base)
+  return decodeBase(key, await target.get(key, { length: maxManifestHeaderBytes, signal }))
 }
 
 /** @throws `data-corrupt` if the manifest is damaged or missing */
