@@ -24,7 +24,7 @@ test('format 1 has the last check, and the base by which the archive is known', 
   copyFileSync(fixture, `${folder.path}/backup-seen.json`)
   const memory = await load(folder.path)
   expect([memory.checkedMs, memory.isMissing]).toEqual([1893456010000, false])
-  await memory.beginListing()([])
+  await memory.beginListing(0, new AbortController().signal)([])
   expect(memory.isMissing).toBe(true)
 })
 

@@ -113,8 +113,11 @@ export class ArchiveMemory {
       if (base !== this.#seen.base) return
       const missing = this.#missing
       if (missing === undefined) {
-        if (base !== undefined && !(await this.#mayHaveHeld(bases, base, signal)))
+        if (base !== undefined && !(await this.#mayHaveHeld(bases, base, signal))) {
+          // A shutdown may have cut the comparison short. The next start repeats it.
+          if (signal.aborted) return
           await this.#lose(base)
+        }
       } else if (bases.some((each) => isSame(each, missing)) || (await this.#isDismissed())) {
         this.#missing = undefined
         await this.#attempt(missingName, (path) => this.#files.remove(path))

@@ -3,15 +3,16 @@ import { encodeBase } from '../../../src/archive/format/index.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 
+const { signal } = new AbortController()
 const base = { timeline: 'a', writer: 'b', snapshot: 'metastore-2030-01-01T00-00-01.000Z.db' }
 
 test('a listing that began before a base was stored need not show it', async () => {
   const memory = new ArchiveMemory({ configuration: {}, environment: { logger: silentLogger } })
-  const onListed = memory.beginListing()
+  const onListed = memory.beginListing(0, signal)
   await memory.noteBase({ ...base, position: { index: 20 } })
   await onListed([])
   expect(memory.isMissing).toBe(false)
-  await memory.beginListing()([])
+  await memory.beginListing(0, signal)([])
   expect(memory.isMissing).toBe(true)
 })
 
@@ -39,6 +40,15 @@ test.for([
     },
   })
   await memory.noteBase({ ...base, position: { index: 20 } })
-  await memory.beginListing(50)(others)
+  await memory.beginListing(50, signal)(others)
   expect(memory.isMissing).toBe(isMissing)
+})
+
+test('a comparison that a shutdown interrupts reports nothing, and forgets nothing', async () => {
+  const memory = new ArchiveMemory({ configuration: {}, environment: { logger: silentLogger } })
+  await memory.noteBase({ ...base, position: { index: 20 } })
+  await memory.beginListing(50, AbortSignal.abort())([])
+  expect(memory.isMissing).toBe(false)
+  await memory.beginListing(50, signal)([])
+  expect(memory.isMissing).toBe(true)
 })
