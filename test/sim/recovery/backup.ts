@@ -31,6 +31,8 @@ export class Backup {
   held: string[] = []
   readonly everHeld = new Set<string>()
   readonly keys = [...keys]
+  /** Passed to every member that starts from now on. */
+  flags: string[] = []
   readonly #bucket: SimulatedBucket
   readonly #isEncrypted: boolean
   #copy = new Map<string, Buffer>()

@@ -1,10 +1,12 @@
 import { type ExploreOptions, explore } from '../run/exploration.js'
 import { addUsers } from './access.js'
+import { checkBackup } from './backup-rules.js'
 import { Operator } from './operator.js'
 import { Oracle } from './oracle.js'
 import { drawScenario, parseScenario, type Scenario } from './scenario.js'
 import { Site } from './site.js'
-import { type Stage, steps } from './steps.js'
+import type { Stage } from './step.js'
+import { steps } from './steps.js'
 
 export function runRecoverySeed(seed: number, options: ExploreOptions = {}) {
   const { steps, members } = options
@@ -48,6 +50,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
     oracle.ledger.noteStops()
     await site.settle()
     await oracle.observe()
+    await checkBackup(stage)
   }
   site.note('the faults stop')
   site.partition([])

@@ -1,6 +1,7 @@
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
-import { dataDirectory, peerUrlOf } from '../world/machine.js'
+import { peerUrlOf } from '../world/machine.js'
+import { isBackedUp, isLasting, repairBackup } from './backup-rules.js'
 import type { Oracle } from './oracle.js'
 import type { CommandResult, Site } from './site.js'
 
@@ -142,13 +143,11 @@ export class Operator {
     if (rival) return this.#keep(group.names).then(() => 'there are separate clusters')
     const absent = site.names.filter((name) => !oracle.serving.includes(name))
     if (absent.length > 0) return `${absent} do not serve: ${site.adviceOf(absent[0])}`
-    // A gap is reported for an hour, and nothing repairs the files that a fault destroyed.
-    const lasting = ['backup-gap', ...(site.backup.losses > 0 ? ['backup-unrestorable'] : [])]
     let hasPassed = false
     for (let waitMs = 1200; ; waitMs *= 2) {
-      const findings = (await site.findings('a'))?.filter(({ id }) => !lasting.includes(id))
+      const findings = (await site.findings('a'))?.filter((each) => !isLasting(site, each))
       if (findings === undefined) return 'the status fails'
-      if (findings.length === 0 && (await this.#isBackedUp(group.keys))) return undefined
+      if (findings.length === 0 && (await isBackedUp({ site, oracle }))) return undefined
       hasPassed ||= findings.length === 0 && !oracle.ledger.mayMissFork
       const obstacle =
         findings.map(({ id, detail }) => `${id} (${detail})`).join(', ') ||
@@ -159,7 +158,7 @@ export class Operator {
       if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
       if (findings.some(({ id }) => id === 'recovery-disabled-auth'))
         await site.attempt(enableAuth(site.store('a'), { users: {} }), 10_000)
-      if (waitMs > 4000) this.#acceptBackup(findings)
+      if (waitMs > 4000) await repairBackup({ site, oracle }, findings)
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)
@@ -169,15 +168,6 @@ export class Operator {
         await oracle.records.acceptLosses('a')
       if (waitMs > 32_000) return obstacle
       await site.wait(waitMs)
-    }
-  }
-
-  /** The backup was replaced with an older copy, and nothing better is left. */
-  #acceptBackup(findings: readonly { detail: string; remedy: string }[]): void {
-    for (const { detail, remedy } of findings) {
-      const file = /delete `(\S+)` in the member's data directory/.exec(remedy)?.[1]
-      if (file)
-        this.site.machine(/^member (\w)/.exec(detail)[1]).disk.erase(`${dataDirectory}/${file}`)
     }
   }
 
@@ -201,13 +191,6 @@ export class Operator {
     await site.stop([...others, leader])
     await this.#follow(leader, { from: 'local' })
     for (const name of others) await this.#follow(name, { from: 'cluster' })
-  }
-
-  async #isBackedUp(keys: readonly string[]): Promise<boolean> {
-    const { backup } = this.site
-    if (!this.site.has('backup') || backup.isDamaged) return true
-    await backup.audit()
-    return keys.every((key) => backup.held.includes(key))
   }
 }
 

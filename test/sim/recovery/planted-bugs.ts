@@ -2,9 +2,7 @@ import { vi } from 'vitest'
 import * as succession from '../../../src/archive/format/catalogue/succession.js'
 import * as ancestry from '../../../src/archive/format/files/ancestry.js'
 import * as moment from '../../../src/archive/replay/moment.js'
-import { RecordWriter } from '../../../src/archive/writer/record-writer.js'
 import * as offsets from '../../../src/domain/keys/consumer-offsets.js'
-import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 import * as backupUrls from '../../../src/extras/backup/backup-urls.js'
 import * as parents from '../../../src/extras/backup/restore/restore-parent.js'
 import * as compare from '../../../src/extras/recovery/ancestry/compare.js'
@@ -17,6 +15,7 @@ import { RecoveryProgress } from '../../../src/extras/recovery/running/recovery-
 import { DataCopies } from '../../../src/member/data-directory/data-copies.js'
 import * as sources from '../../../src/topics/controller/recovery/choose-source.js'
 import type { ExplorerBug } from '../run/exploration.js'
+import { backupBugs } from './backup-bugs.js'
 
 /** One for each rule. Most replace a module's function, which only Vitest can do. */
 export const recoveryBugs: readonly ExplorerBug[] = [
@@ -116,24 +115,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     violation: 'rule 13, a consumer skips records',
     inject: () => vi.spyOn(offsets, 'withOffsetsUpTo').mockReturnValue(undefined),
   },
-  {
-    name: 'a cluster forgets that it has used its backup',
-    steps: '1 backup: drill-on-copy 1',
-    violation: 'rule 3, a drill stops production',
-    inject: () => vi.spyOn(ArchiveMemory.prototype, 'checkedMs', 'get').mockReturnValue(0),
-  },
-  {
-    name: 'a member forgets its archive',
-    steps: '1 backup: remount 1',
-    violation: 'rule 14, a bare mount point passes for the backup',
-    inject: () => vi.spyOn(ArchiveMemory.prototype, 'beginListing').mockReturnValue(async () => {}),
-  },
-  {
-    name: 'the writer ignores vanished record files',
-    steps: '1 backup topics: remount 2',
-    violation: 'rule 14, a backup that is up to date lacks writes',
-    inject: () => vi.spyOn(RecordWriter.prototype, 'forgetEnd').mockReturnValue(),
-  },
+  ...backupBugs,
 ]
 
 function recordInSource(): Disposable {

@@ -101,10 +101,14 @@ export class RecordOracle {
     }
   }
 
-  /** The records that the partitions served last, and that the backup provably lacks. */
+  /** The records that the partitions served last. */
+  get served(): string[] {
+    return [...this.#current.values()].flat()
+  }
+
+  /** Those of them that the backup provably lacks. */
   get unarchived(): string[] {
-    const served = [...this.#current.values()].flat()
-    return served.filter((each) => this.site.backup.hasRecord(each) === false)
+    return this.served.filter((each) => this.site.backup.hasRecord(each) === false)
   }
 
   forget(name: string): void {

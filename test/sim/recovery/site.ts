@@ -117,7 +117,7 @@ export class Site {
     if (this.has('topics')) flags.push('--backup-include-records')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)
     flags.push(`--backup-directory=${this.backupUrl}`, '--backup-continuous')
-    return [...flags, '--backup-segment-interval=1s']
+    return [...flags, '--backup-segment-interval=1s', ...this.backup.flags]
   }
 
   launch(name: string, ...flags: string[]): void {

@@ -4,33 +4,9 @@ import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recov
 import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
 import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'
-import type { DiskRecord } from './ledger.js'
-import { cloneWithOwnUrl, moveBackup } from './moved-backup.js'
-import type { Operator } from './operator.js'
-import type { Oracle } from './oracle.js'
-import { rebuild, rehearse } from './second-cluster.js'
-import type { Feature, Site } from './site.js'
-import { drillOnCopy, remount } from './swapped-backup.js'
-
-export interface Stage {
-  readonly site: Site
-  readonly oracle: Oracle
-  readonly operator: Operator
-  /** What `save` has copied, for `old-disk`. */
-  readonly images: Map<string, { disk: MachineDisk; record: DiskRecord }>
-}
-
-interface Step {
-  readonly weight: number
-  /** One member (`a`), some members (`ac`), a source, or a number. */
-  readonly takes: readonly ('one' | 'some' | 'source' | 'count')[]
-  readonly run: (stage: Stage, ...operands: string[]) => unknown
-  readonly needs?: Feature
-}
-
-function step(weight: number, takes: Step['takes'], run: Step['run'], needs?: Feature): Step {
-  return { weight, takes, run, needs }
-}
+import { backupSteps } from './backup-steps.js'
+import type { Site } from './site.js'
+import { type Stage, type Step, step } from './step.js'
 
 export const steps: Record<string, Step> = {
   start: step(14, ['some'], ({ site }, names) => {
@@ -88,16 +64,7 @@ export const steps: Record<string, Step> = {
     disk.capacityBytes = disk.usedBytes
   }),
 
-  'backup-down': step(2, [], ({ site }) => site.setBackupAccess('unreachable'), 'backup'),
-  'backup-read-only': step(2, [], ({ site }) => site.setBackupAccess('read-only'), 'backup'),
-  'backup-up': step(2, [], ({ site }) => site.setBackupAccess('working'), 'backup'),
-  'backup-old': step(1, [], revertBackup, 'backup'),
-  'backup-damage': step(1, ['count'], ({ site }, at) => site.backup.damage(Number(at)), 'backup'),
-  'move-backup': step(1, [], moveBackup, 'backup'),
-  'clone-own-url': step(1, ['one', 'count'], cloneWithOwnUrl, 'backup'),
-  remount: step(2, ['count'], remount, 'backup'),
-  'drill-on-copy': step(2, ['count'], drillOnCopy, 'backup'),
-  'change-key': step(20, ['some'], changeKey, 'keys'),
+  ...backupSteps,
 
   reassign: step(
     5,
@@ -145,8 +112,6 @@ export const steps: Record<string, Step> = {
     if (oracle.ledger.disks.get(name).prepared) oracle.ledger.recoveringMs = site.nowMs
   }),
 
-  rehearse: step(1, [], rehearse, 'backup'),
-  rebuild: step(4, ['count'], rebuild, 'keys'),
   clone: step(1, ['one'], ({ site }, name) =>
     runTrial(site, site.addMachine('trial', site.machine(name).disk), { from: 'local' }),
   ),
@@ -183,17 +148,6 @@ function spoil({ site, oracle }: Stage, name: string): MachineDisk {
     prepared: prepared && { hadBackup: prepared.hadBackup, isIdle: prepared.isIdle },
   })
   return site.machine(name).disk
-}
-
-function revertBackup({ site, oracle: { ledger } }: Stage): Promise<void> {
-  for (const era of ledger.eras.slice(ledger.savedEras)) era.isErased = true
-  return site.backup.revert()
-}
-
-/** The other members get the file at their next start. */
-function changeKey({ site }: Stage, names: string): void {
-  site.backup.keys.reverse()
-  for (const name of names) site.backup.giveKeys(site.machine(name).disk)
 }
 
 /** Counts changes to the disk and the backup, since a kill between two reads leaves the same state. */
