@@ -41,13 +41,14 @@ export const extras: MemberExtras = {
     const fence = new Fence(startup, peers, rejections, memory)
     problems.register(() => fence.problems)
     let published: Promise<void> | undefined
+    let progress: RecoveryProgress | undefined
     return {
       appliedLogBytes:
         configuration.backups?.continuous &&
         (environment.tuning?.archive?.appliedLogBytes ?? appliedLogBytes),
       storeOpened(store) {
-        const progress = new RecoveryProgress(startup, store, peers)
-        problems.register(() => progress.problems)
+        progress = new RecoveryProgress(startup, store, peers)
+        problems.register(() => progress?.problems ?? [])
         return progress
       },
       async admit(data) {
@@ -56,18 +57,20 @@ export const extras: MemberExtras = {
         const [publishing] = await Promise.all([publishAsSeed(data), fence.guard(data.store)])
         published = publishing.published
       },
-      serve: (data) => serve(data, memory, fence, published),
+      serve: (data) => serve(data, { memory, fence, progress, published }),
     }
   },
   reportRemoval: async (...given) => (await loadRecovery()).reportStrandedWrites(...given),
 }
 
-function serve(
-  data: OpenedData,
-  memory: ArchiveMemory,
-  fence: Fence,
-  published: Promise<void> | undefined,
-): ServingExtras {
+interface Admitted {
+  readonly memory: ArchiveMemory
+  readonly fence: Fence
+  readonly progress: RecoveryProgress | undefined
+  readonly published: Promise<void> | undefined
+}
+
+function serve(data: OpenedData, { memory, fence, progress, published }: Admitted): ServingExtras {
   const { configuration, backupTarget: target, store } = data
   const backups =
     configuration.backups &&
@@ -76,11 +79,12 @@ function serve(
       checkBackup: (signal) => fence.checkBackup(signal),
       askAgain: () => fence.askAgain(),
       isUnpublished: () => fence.isUnpublished(store),
-      publication: (signal) => writerPublication(data, target, signal),
+      publish: writerPublication(data, target),
+      readOffersIfDue: async (signal) => progress?.readOffersIfDue(target, signal),
     })
   return {
     partitionSources: () => recoverySourcesOf(data),
-    onCaughtUp: async () => backups?.ahead?.warnIfForced(),
+    onCaughtUp: async () => backups?.monitor?.warnIfForced(),
     async start(topics, caughtUp) {
       backups?.start(topics)
       await finishSeeding(data, topics)

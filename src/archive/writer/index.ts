@@ -7,6 +7,7 @@ export {
   drainTimeoutMs,
 } from './continuous-backup.js'
 export { CurrentKeeper } from './current-keeper.js'
+export { restorableTimeline, rivalsOf } from './current-record.js'
 export { findOwnEnd, hasMovedOn, type MovingCluster } from './left-archive.js'
 export { findOwnBases } from './starting-point.js'
 export { TargetCalls } from './target-calls.js'

@@ -40,8 +40,6 @@ export const jobTable = {
   'early compaction': { everyMs: 1000, firstMs: 0 },
   'promoting a learner': { everyMs: 500, onLeaderOnly: true },
   'noting the members that return after a recovery': { everyMs: 1000, onLeaderOnly: true },
-  // Reads the backup only after a recovery, and less often once that is complete.
-  'reading the offers of awaited members': { everyMs: 5000, onLeaderOnly: true },
   // Gives a restarted member time to catch up and accept reconnecting clients.
   'comparing hashes after a start': { everyMs: never, firstMs: 5000 },
   'comparing the hashes of a compaction': {
@@ -75,18 +73,10 @@ export const jobTable = {
   // A run lasts while this member is the writer.
   'archiving topic records': { everyMs: 500, firstMs: 0 },
   'merging record segments': { everyMs: 600_000 },
-  // Sooner while this member waits to become the writer.
-  'keeping the timeline current': { everyMs: 5000, firstMs: 0 },
-  // Only the writer reads the backup, every 10 seconds.
-  'clearing the mark of an abandoned backup': { everyMs: 500 },
+  // Reads only what is due. src/extras/README.md has the intervals.
+  'monitoring the backup': { everyMs: 500, firstMs: 0 },
   // Reads backups only for 30 days after a change of the URL, less and less often.
   'marking abandoned backups': { everyMs: 500, firstMs: 0 },
-  // Rehearses a restore only after a change or a failure, and every 30 minutes.
-  'checking that the backup restores': { everyMs: 500, firstMs: 0 },
-  // Reads the backup every 15 seconds if it is encrypted, and on each run while the key is in doubt.
-  'checking the backup key': { everyMs: 5000, firstMs: 0 },
-  // Reads the backup only without a leader, and then every 30 seconds.
-  'checking whether the backup is ahead': { everyMs: 1000, firstMs: 0 },
 } as const satisfies Record<string, JobRow>
 
 export type JobName = keyof typeof jobTable

@@ -13,7 +13,7 @@ import { advertisedPeerUrls } from '../../member/configuration/index.js'
 import type { OpenedData } from '../../member/open/open-data.js'
 import type { AppliedLog } from '../../store/index.js'
 import { type BackupUrls, type EarlierUrl, nextUrls, readUrls, writeUrls } from './backup-urls.js'
-import { revisionAtOf } from './current-timeline.js'
+import { revisionAtOf } from './revision-at.js'
 
 const clearIntervalMs = 10_000
 const checks = { firstMs: 1000, maxMs: 5 * 60_000 }
@@ -41,16 +41,9 @@ export class AbandonedMarks {
     this.#files = backupFiles(data.environment.disk.fileSystem, [], 1)
   }
 
-  /** Runs until the signal aborts. Call only once. */
+  /** Marks in a job of its own, because an earlier target may hang. Runs until the signal aborts. Call only once. */
   start(signal: AbortSignal): void {
     const { clock } = this.#data.environment
-    startJob('clearing the mark of an abandoned backup', {
-      clock,
-      signal,
-      run: () => this.#clearIfDue(signal),
-      onError: (error) =>
-        this.#warn('cannot check that the backup is not marked as abandoned', { error }),
-    })
     startJob('marking abandoned backups', {
       clock,
       signal,
@@ -59,16 +52,21 @@ export class AbandonedMarks {
     })
   }
 
-  #clearIfDue(signal: AbortSignal): Promise<void> | undefined {
+  /** Never rejects. */
+  async clearIfDue(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#data.environment
     const origin = this.#backup.origin()
     if (origin === undefined) this.#clearAtMs = 0
-    if (origin === undefined || clock.nowMs() < this.#clearAtMs) return undefined
+    if (origin === undefined || clock.nowMs() < this.#clearAtMs) return
     this.#clearAtMs = clock.nowMs() + clearIntervalMs
-    return clearAbandoned(this.#target, origin.timeline, signal).then((wasMarked) => {
-      const location = this.#target.locate()
-      if (wasMarked) logger.info('the backup is no longer marked as abandoned', { location })
-    })
+    const location = this.#target.locate()
+    try {
+      if (await clearAbandoned(this.#target, origin.timeline, signal))
+        logger.info('the backup is no longer marked as abandoned', { location })
+    } catch (error) {
+      if (!signal.aborted)
+        this.#warn('cannot check that the backup is not marked as abandoned', { error })
+    }
   }
 
   async #markIfDue(signal: AbortSignal): Promise<void> {

@@ -2,8 +2,9 @@ import { clusterStatus } from '../../api/grpc/index.js'
 import type { BackupReport } from '../../api/http/index.js'
 import { compressInThreadPool, decodeAncestry, maxRunSegments } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
-import { ContinuousBackup } from '../../archive/writer/index.js'
+import { ContinuousBackup, findOwnBases } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import { startJob } from '../../base/async/jobs.js'
 import { program } from '../../base/caller.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
@@ -12,33 +13,32 @@ import type { Topics } from '../../topics/controller/index.js'
 import type { MemberStatus } from '../../wire/index.js'
 import { AbandonedMarks } from './abandoned-marks.js'
 import type { ArchiveMemory } from './archive-memory.js'
-import { BackupAhead } from './backup-ahead.js'
-import { keepTimelineCurrent, type Recoveries } from './current-timeline.js'
-import { KeyCheck } from './key-check.js'
-import { RecoveryCheck } from './recovery-check.js'
+import { KeyCheck } from './monitor/key-check.js'
+import { BackupMonitor, type Recoveries } from './monitor/monitor.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 import { checkStoredRecords } from './stored-records.js'
 
 /** A gap cannot be repaired, so it is reported only for long enough to be noticed. */
 const gapReportMs = 3_600_000
+const missingPollMs = 5000
 
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */
 export class Backups {
   /** Undefined without continuous backup. */
-  readonly ahead: BackupAhead | undefined
+  readonly monitor: BackupMonitor | undefined
   readonly #data: OpenedData
   readonly #configuration: BackupConfiguration
   readonly #target: Target
   readonly #memory: ArchiveMemory
   readonly #recoveries: Recoveries
   readonly #continuous: ContinuousBackup | undefined
-  readonly #recovery: RecoveryCheck | undefined
   readonly #marks: AbandonedMarks | undefined
   readonly #key: KeyCheck
   readonly #closing = new AbortController()
   #topics: Topics | undefined
   #scheduled: ScheduledBackups | undefined
   #gapFoundMs = Number.NEGATIVE_INFINITY
+  #comparedMs: number | undefined
 
   constructor(
     data: OpenedData,
@@ -55,10 +55,13 @@ export class Backups {
     this.#key = new KeyCheck(data, target)
     const continuous = this.#openContinuous()
     this.#continuous = continuous
-    this.ahead = continuous && new BackupAhead(data, target, this.#closing.signal)
     data.statuses.registerBackups(() => this.#report())
     const log = data.store.appliedLog
-    this.#recovery = continuous && log && new RecoveryCheck(data, target, continuous, log)
+    const { signal } = this.#closing
+    this.monitor =
+      continuous &&
+      log &&
+      new BackupMonitor({ data, target, backup: continuous, log, memory, recoveries, signal })
     this.#marks = continuous && log && new AbandonedMarks(data, target, continuous, log)
     data.problems.register(() => this.#problems())
   }
@@ -81,22 +84,40 @@ export class Backups {
       onGap: this.#onGap,
       onFailure: (error) => this.#key.onFailure(error),
     })
-    this.#key.start(this.#closing.signal)
-    if (this.#continuous === undefined) return
-    this.#continuous.start()
-    topics.archive = this.#continuous.records
+    if (this.#continuous !== undefined) {
+      this.#continuous.start()
+      topics.archive = this.#continuous.records
+    }
     // Closing does not wait for these, because a call to a hung file system cannot be canceled.
-    keepTimelineCurrent(
-      this.#data,
-      this.#target,
-      this.#continuous,
-      this.#memory,
-      this.#recoveries,
-      this.#closing.signal,
-    )
-    this.ahead?.start()
-    this.#marks?.start(this.#closing.signal)
-    this.#recovery?.start(this.#closing.signal)
+    const { signal } = this.#closing
+    startJob('monitoring the backup', { clock, signal, run: () => this.#watch(signal) })
+    this.#marks?.start(signal)
+  }
+
+  /** Each part sends requests only when it is due, and none rejects. */
+  async #watch(signal: AbortSignal): Promise<void> {
+    await this.#key.checkIfDue(signal)
+    if (this.monitor === undefined) return
+    await this.#compareIfDue(signal)
+    await this.monitor.refresh()
+    await this.#marks?.clearIfDue(signal)
+    await this.#recoveries.readOffersIfDue(signal)
+  }
+
+  /** Lists the archive once per process, and then only while it is missing. A writer also does when it starts. */
+  async #compareIfDue(signal: AbortSignal): Promise<void> {
+    const { identity, peers, store, environment } = this.#data
+    const nowMs = environment.clock.nowMs()
+    const isDue = this.#memory.isMissing
+      ? nowMs >= (this.#comparedMs ?? Number.NEGATIVE_INFINITY) + missingPollMs
+      : this.#comparedMs === undefined && this.#continuous?.status().archivedIndex
+    if (!isDue) return
+    this.#comparedMs = nowMs
+    const bootstrap = { clusterId: identity.clusterId, directories: peers.directory.backupOwners() }
+    const compare = this.#memory.beginListing(store.appliedLog?.last.index ?? 0, signal)
+    // Other checks report a target that cannot be listed.
+    const bases = await findOwnBases(this.#target, bootstrap, signal).catch(() => undefined)
+    if (bases !== undefined) await compare(bases)
   }
 
   /** Idempotent. */
@@ -115,7 +136,7 @@ export class Backups {
       isEncrypted:
         this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
       archive: continuous && {
-        ...continuous.status(this.ahead?.correct),
+        ...continuous.status(this.monitor?.correct),
         checkedMs: this.#memory.checkedMs || undefined,
       },
     }
@@ -141,12 +162,13 @@ export class Backups {
   #problems(): Problem[] {
     const key = this.#key.problems()
     // Without the key, a rehearsal can only repeat that.
-    const restore = key.length > 0 ? key : (this.#recovery?.problems() ?? [])
+    const restore = key.length > 0 ? key : (this.monitor?.restoreProblems() ?? [])
     return [
       ...restore,
       ...this.#memory.problems(),
       ...this.#locationProblems(),
       ...this.#gapProblems(),
+      ...(this.monitor?.timelineProblems() ?? []),
     ]
   }
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import {
+  type Catalogue,
   currentKey,
   encodeMemberList,
   latestTimelines,
@@ -14,7 +15,7 @@ import {
   writeCurrent,
   writeLineage,
 } from '../../../src/archive/format/index.js'
-import { CurrentKeeper } from '../../../src/archive/writer/index.js'
+import { CurrentKeeper, restorableTimeline, rivalsOf } from '../../../src/archive/writer/index.js'
 import { recordLineage } from '../../../src/archive/writer/record-lineage.js'
 import { chooseStartingPoint } from '../../../src/archive/writer/starting-point.js'
 import { toHexId } from '../../../src/base/ids.js'
@@ -62,8 +63,16 @@ class Archive extends SampleArchive {
 
   /** A new process. Its check returns the timeline that is in its way. */
   writer(timeline: string, clusterId?: string) {
-    const keeper = new CurrentKeeper(this, { nowMs: () => this.nowMs }, clusterId)
-    return async () => (await keeper.check(id(timeline))).at(-1)?.id[0]
+    const keeper = new CurrentKeeper(this, id(timeline), { nowMs: () => this.nowMs })
+    let catalogue: Catalogue
+    return async () => {
+      if (await keeper.look()) {
+        await keeper.settle(await readCatalogue(this))
+        catalogue = await readCatalogue(this)
+      }
+      const own = restorableTimeline(catalogue, id(timeline))
+      return own && rivalsOf(catalogue, own, clusterId).at(-1)?.id[0]
+    }
   }
 
   /** What `--restore-if-empty` finds on a host. */
@@ -165,6 +174,22 @@ test.each([
   expect([await second(), await readCurrent(archive)]).toEqual(['1', record])
   await archive.delete(currentKey)
   expect([await second(), await archive.found()]).toEqual([undefined, '2'])
+})
+
+test('deleting the record gives up only the timelines that the writer has seen', async () => {
+  const archive = new Archive()
+  const second = await archive.begin('2', 10)
+  await second()
+  await archive.begin('1', 1)
+  await archive.delete(currentKey)
+  expect([await second(), await archive.found()]).toEqual(['1', 'unusable'])
+  await archive.delete(currentKey)
+  expect([await second(), await archive.found()]).toEqual([undefined, '2'])
+})
+
+test('a revived cluster reports a successor that has not moved the record, and leaves it there', async () => {
+  const { archive } = await withSecond('restored')
+  expect([await archive.writer('1')(), await archive.found()]).toEqual(['2', '2'])
 })
 
 const contenders = [

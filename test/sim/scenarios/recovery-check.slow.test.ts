@@ -209,3 +209,13 @@ test('a check takes a few requests however many segments there are, and a status
   for (let count = 0; count < 20; count++) await cluster.complete(statuses.survey())
   expect(requests.get(standby)).toBe(0)
 })
+
+test('an idle cluster sends its backup few requests', async () => {
+  const cluster = await backedUp(['a', 'b', 'c'])
+  await cluster.advance(60_000)
+  cluster.bucket.requests.clear()
+  await cluster.advance(180_000)
+  const [writer, ...standbys] = [...cluster.bucket.requests.values()].sort((a, b) => b - a)
+  expect(writer).toBeLessThanOrEqual(129)
+  expect(standbys).toEqual([6, 6])
+})

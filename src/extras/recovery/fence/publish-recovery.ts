@@ -8,7 +8,6 @@ import {
   writeAncestry,
 } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
-import { lazy } from '../../../base/async/lazy.js'
 import { pause } from '../../../base/time/clock.js'
 import { clusterWaitOf } from '../../../member/cluster-wait.js'
 import type { OpenedData } from '../../../member/open/open-data.js'
@@ -47,13 +46,15 @@ export async function publishAsSeed(
 export function writerPublication(
   { store, identity }: OpenedData,
   target: Target,
-  signal: AbortSignal,
-): () => Promise<void> {
-  return lazy(() => {
+): (signal: AbortSignal) => Promise<void> {
+  let isDone = false
+  return async (signal) => {
+    if (isDone) return
     const forks = decodeAncestry(store.recorded.ancestry) ?? []
     const recoveries = forks.filter(({ replaces }) => replaces.length > 0)
-    return publish(target, identity.clusterId, recoveries, signal)
-  })
+    await publish(target, identity.clusterId, recoveries, signal)
+    isDone = true
+  }
 }
 
 /** Keeps the forks that are there, which this recovery may not have seen. */

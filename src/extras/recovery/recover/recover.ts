@@ -122,7 +122,7 @@ async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery>
   const { configuration, environment, register } = run
   const access = new AccessReview(run, keepsAccess)
   let facts = await look(run)
-  const hadOffered = facts.backup?.offers?.some((each) => offerKey(each) === offerKey(facts))
+  const hadOffered = hasOffer(facts)
   let confirmed: string | undefined
   for (;;) {
     if (!isDryRun) await updateOffer(register, facts, hadOffered)
@@ -153,17 +153,19 @@ async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery>
 async function updateOffer(
   register: Register,
   facts: RecoveryFacts,
-  hadOffered = false,
+  hadOffered: boolean,
 ): Promise<void> {
   if (rejectIfRunning(facts) !== undefined) return
   if (facts.hasLiveWriter && runningPeers(facts).length === 0 && !hadOffered)
     return register.withdraw(facts)
   const offer = ownOffer(facts)
-  const { offers = [], claim } = facts.backup ?? {}
-  const isKnown = [...offers, ...(claim?.isPending ? [claim] : [])].some(
-    (each) => offerKey(each) === offerKey(offer),
-  )
+  const claim = facts.backup?.claim
+  const isKnown = hasOffer(facts) || (claim?.isPending && offerKey(claim) === offerKey(facts))
   if (offer.history !== undefined || isKnown) await register.offer(facts, offer)
+}
+
+function hasOffer(facts: RecoveryFacts): boolean {
+  return facts.backup?.offers?.some((each) => offerKey(each) === offerKey(facts)) === true
 }
 
 function hasGrown({ backup: before }: RecoveryFacts, { backup: after }: RecoveryFacts): boolean {

@@ -8,7 +8,8 @@ import {
   type Offer,
   readOffers,
 } from '../../../archive/format/index.js'
-import { abortable, type CancelSignal, toAbortSignal } from '../../../base/async/cancel-signal.js'
+import type { Target } from '../../../archive/target/index.js'
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { Job } from '../../../base/async/jobs.js'
 import { asProgram } from '../../../base/caller.js'
 import { toHexId } from '../../../base/ids.js'
@@ -29,6 +30,7 @@ import {
 } from '../ancestry/awaited.js'
 
 const timeoutMs = 10_000
+const offersPauseMs = 5000
 /** An address that no member takes over is watched for good, and each look costs a listing. */
 const completeOffersPauseMs = 60_000
 
@@ -37,6 +39,7 @@ export class RecoveryProgress {
   readonly #startup: IdentifiedStartup
   readonly #store: ReplicatedStore
   #decoded: { readonly text: string; readonly ancestry: Ancestry } = { text: '', ancestry: [] }
+  #offersReadMs = Number.NEGATIVE_INFINITY
 
   constructor(startup: IdentifiedStartup, store: ReplicatedStore, peers: PeerHost) {
     this.#startup = startup
@@ -53,20 +56,27 @@ export class RecoveryProgress {
       ),
     )
     store.cluster.amendAtAuthOff((text) => this.#withAuthDecided(text))
-    // The next run tries again, and a failing backup is reported elsewhere.
-    const common = { clock: startup.environment.clock, isLeader: this.#isLeader, onError: () => {} }
     const returns = new Job('noting the members that return after a recovery', {
-      ...common,
+      clock: startup.environment.clock,
+      isLeader: this.#isLeader,
       run: (closing) => this.#record([], closing),
-    })
-    const offers = new Job('reading the offers of awaited members', {
-      ...common,
-      run: (closing) => this.#readOffers(closing),
-      pauseMs: () =>
-        this.#decoded.ancestry.at(-1)?.awaited?.voters === 0 ? completeOffersPauseMs : undefined,
+      // The next run tries again.
+      onError: () => {},
     })
     startup.cleanup.defer(() => returns.close())
-    startup.cleanup.defer(() => offers.close())
+  }
+
+  /** Only the leader reads them, after a recovery. A failing backup is reported elsewhere. */
+  async readOffersIfDue(target: Target, signal: AbortSignal): Promise<void> {
+    const fork = this.#isLeader() ? this.#fork : undefined
+    if (fork === undefined || !mayGetReports(fork)) return
+    const nowMs = this.#startup.environment.clock.nowMs()
+    const pauseMs = fork.awaited?.voters === 0 ? completeOffersPauseMs : offersPauseMs
+    if (nowMs < this.#offersReadMs + pauseMs) return
+    this.#offersReadMs = nowMs
+    const offers = await readOffers(target, signal).catch(() => [])
+    // The write may wait for a quorum, which must not hold up the caller.
+    if (offers.length > 0) this.#record(offers, signal).catch(() => {})
   }
 
   /** The members that {@link problems} name, and that `member remove` therefore accepts. */
@@ -150,16 +160,5 @@ export class RecoveryProgress {
     await withDeadline({ clock: environment.clock, timeoutMs, signal }, (source) =>
       cluster.amendAncestry(amend, source),
     )
-  }
-
-  async #readOffers(signal: CancelSignal): Promise<void> {
-    const { backupTarget, configuration, environment } = this.#startup
-    if (backupTarget === undefined || !configuration.backups?.continuous) return
-    const fork = this.#fork
-    if (fork === undefined || !mayGetReports(fork)) return
-    const offers = await withDeadline({ clock: environment.clock, timeoutMs, signal }, (source) =>
-      abortable(readOffers(backupTarget, toAbortSignal(source)), source),
-    )
-    await this.#record(offers, signal)
   }
 }

@@ -1,9 +1,9 @@
-import { checkKeys } from '../../archive/snapshots/index.js'
-import type { Target } from '../../archive/target/index.js'
-import { startJob } from '../../base/async/jobs.js'
-import { hasCode } from '../../base/errors/errors.js'
-import { hintFor, type Problem, problem } from '../../domain/problems/kinds.js'
-import type { OpenedData } from '../../member/open/open-data.js'
+import { checkKeys } from '../../../archive/snapshots/index.js'
+import type { Target } from '../../../archive/target/index.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import { hintFor, type Problem } from '../../../domain/problems/kinds.js'
+import type { OpenedData } from '../../../member/open/open-data.js'
+import { keyProblem } from './problems.js'
 
 /** A check usually costs one listing. */
 const intervalMs = 15_000
@@ -12,12 +12,6 @@ const intervalMs = 15_000
  * the key file is waiting. An error stays reported that long, since it may concern a file that the check does not read.
  */
 export const keyRetryMs = 5000
-
-/** The error names paths, and every user may read the status. */
-export function keyProblem(member: string, keyIds?: readonly string[]): Problem {
-  const keys = keyIds === undefined ? '' : ` (its keys: ${keyIds.join(', ') || 'none'})`
-  return problem('backup-key', `member ${member} cannot open all of the backup${keys}`)
-}
 
 /** Finds a missing or wrong key on every member, before that member has to write or restore. */
 export class KeyCheck {
@@ -40,17 +34,12 @@ export class KeyCheck {
       : [keyProblem(this.#data.configuration.name, this.#keyIds)]
   }
 
-  /** Runs until the signal aborts. Call only once. */
-  start(signal: AbortSignal): void {
-    const { clock } = this.#data.environment
-    startJob('checking the backup key', { clock, signal, run: () => this.#checkIfDue(signal) })
-  }
-
   /** Reports a key error until a check passes. Any other failure says nothing about the key. */
   onFailure(error: unknown): void {
     if (!hasCode(error, 'backup-key')) return
     const { clock, logger } = this.#data.environment
     if (this.#fault === undefined) this.#keyIds = undefined
+    this.#dueMs = Math.min(this.#dueMs, clock.nowMs() + keyRetryMs)
     if (error.message !== this.#fault?.message) {
       logger.error("this member's keys do not match the backup", {
         error,
@@ -60,10 +49,10 @@ export class KeyCheck {
     this.#fault = { message: error.message, atMs: clock.nowMs() }
   }
 
-  async #checkIfDue(signal: AbortSignal): Promise<void> {
+  /** Never rejects. */
+  async checkIfDue(signal: AbortSignal): Promise<void> {
     const { clock } = this.#data.environment
-    if (this.#fault === undefined && clock.nowMs() < this.#dueMs) return
-    this.#dueMs = this.#ifEncrypted(clock.nowMs() + intervalMs)
+    if (clock.nowMs() < this.#dueMs) return
     try {
       const [target, owner] = [this.#target, this.#data.peers.directory]
       if (target.encryption === undefined) await target.list('', { signal })
@@ -73,6 +62,8 @@ export class KeyCheck {
       this.onFailure(error)
       this.#keyIds = (await this.#target.encryption?.keyIds().catch(() => [])) ?? []
     }
+    const nowMs = clock.nowMs()
+    this.#dueMs = this.#fault ? nowMs + keyRetryMs : this.#ifEncrypted(nowMs + intervalMs)
   }
 
   /** A member without a key learns of an encrypted backup from the schedule's listings. */

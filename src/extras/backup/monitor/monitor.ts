@@ -1,0 +1,301 @@
+import type { Target } from '../../../archive/target/index.js'
+import { type ContinuousBackup, CurrentKeeper } from '../../../archive/writer/index.js'
+import { abortable } from '../../../base/async/cancel-signal.js'
+import { backoffBoundMs } from '../../../base/time/backoff.js'
+import { withDeadline } from '../../../base/time/clock.js'
+import type { Problem } from '../../../domain/problems/kinds.js'
+import type { FoundArchive } from '../../../member/decide/facts.js'
+import type { OpenedData } from '../../../member/open/open-data.js'
+import { withOwnCommand } from '../../../member/recover-command.js'
+import { startsEmpty } from '../../../member/startup.js'
+import type { AppliedLog } from '../../../store/index.js'
+import type { ArchiveStatus } from '../../../wire/index.js'
+import type { ArchiveMemory } from '../archive-memory.js'
+import { type ArchiveState, readArchiveState } from '../archive-state.js'
+import { readArchive } from '../read-archive.js'
+import { findRival } from './find-rival.js'
+import { keyRetryMs } from './key-check.js'
+import {
+  errorOf,
+  rehearsalProblem,
+  restoreProblems,
+  rivalProblem,
+  type Subject,
+  spaceProblem,
+  timelineProblems,
+} from './problems.js'
+import { rehearse } from './rehearse.js'
+import { type BackupView, describeVoters, type Rival, type Standing } from './view.js'
+
+/** How often the writer reads the record of the current timeline. */
+const lookMs = 5000
+/** Reading the whole archive takes many requests. These are the pauses between reads while nothing changes. */
+const pauses = { healthyMs: 30 * 60_000, rivalMs: 10 * 60_000, leaderlessMs: 30_000 }
+const retries = { firstMs: 2000, maxMs: 5 * 60_000 }
+/** An ordinary election must cost no requests to the target. */
+const electionGraceMs = 5000
+/** An unreachable target must not hold up a forced start. */
+const forceTimeoutMs = 5000
+
+/** What the monitor needs of recovery. */
+export interface Recoveries {
+  /** @throws MetastoreError `member-removed` if the backup has a recovery that replaced this member, or an error of the backup */
+  checkBackup(signal: AbortSignal): Promise<void>
+  /** Looks for such a recovery in the background. */
+  askAgain(): void
+  /** Whether this cluster began with a recovery that the backup is not known to have. */
+  isUnpublished(): boolean
+  /** Stores this cluster's recoveries in the backup, unless it has done so. */
+  publish(signal: AbortSignal): Promise<void>
+  /** Reads the offers of the members that a recovery awaits, if that is due. Never rejects. */
+  readOffersIfDue(signal: AbortSignal): Promise<void>
+}
+
+export interface MonitorOptions {
+  readonly data: OpenedData
+  readonly target: Target
+  readonly backup: ContinuousBackup
+  readonly log: AppliedLog
+  readonly memory: ArchiveMemory
+  readonly recoveries: Recoveries
+  readonly signal: AbortSignal
+}
+
+/** Keeps a member's view of its continuous backup, so that a status request sends nothing to the target. */
+export class BackupMonitor {
+  readonly #options: MonitorOptions
+  readonly #wasEmpty: boolean
+  readonly #isFresh: boolean
+  #view: BackupView
+  /** A gap replaces it, because the target may have become another archive. */
+  #keeping: { readonly keeper: CurrentKeeper; readonly tenure: string } | undefined
+  #lookDueMs = 0
+  #leaderlessDueMs = 0
+  /** The last rehearsal, confirmed or not. */
+  #rehearsed: { situation: string; atMs: number; failure: Problem | undefined } | undefined
+  /** How many rehearsals in a row have found a problem. */
+  #failures = 0
+  #isKeeperFailing = false
+
+  constructor(options: MonitorOptions) {
+    const { store, peers, start } = options.data
+    const { revision } = store.recorded
+    this.#options = options
+    this.#wasEmpty = startsEmpty(start.kind) || revision <= 1
+    this.#isFresh =
+      store.wasForced || revision <= Math.max(1, peers.directory.standing.restoredRevision)
+    this.#view = { members: options.log.membership.members, peak: { bytes: 0, index: 0 } }
+  }
+
+  restoreProblems(): Problem[] {
+    return restoreProblems(this.#view, this.#subject())
+  }
+
+  timelineProblems(): Problem[] {
+    return timelineProblems(this.#view, this.#subject())
+  }
+
+  /** Adds what only a member without a leader reads. A writer's status stays as it is, because its peers follow it. */
+  readonly correct = (status: ArchiveStatus): ArchiveStatus => {
+    const { aheadRevision } = this.#view
+    if (status.writing || aheadRevision === undefined) return status
+    return { ...status, archivedRevision: aheadRevision, lagMs: 0 }
+  }
+
+  /** Call once the log is applied, and before clients can write. Never rejects. */
+  async warnIfForced(): Promise<void> {
+    const { data, target } = this.#options
+    // A recovery has compared the two already.
+    if (!data.store.wasForced || data.confirmSeed !== undefined) return
+    const { clock, logger, signal } = data.environment
+    await withDeadline({ clock, timeoutMs: forceTimeoutMs, signal }, async (deadline) => {
+      const found = await abortable(readArchive(data, target, this.#options.signal), deadline)
+      if ('error' in found.facts) throw found.facts.error
+      this.#warnIfAhead(found)
+    }).catch((error: unknown) => logger.warn('cannot tell whether the backup is ahead', { error }))
+  }
+
+  /** Reads what is due. Whatever needs the whole archive shares one read of it. Never rejects. */
+  async refresh(): Promise<void> {
+    const { data, target, recoveries, signal } = this.#options
+    const standing = this.#standing()
+    const isLeaderless = this.#noteMember(standing)
+    // A writer that cannot begin never reads the current timeline.
+    if (standing.timeline === undefined && standing.isFailing) recoveries.askAgain()
+    const canRehearse =
+      standing.hasMembers &&
+      !standing.isFailing &&
+      (standing.timeline !== undefined || data.configuration.restoreIfEmpty)
+    const situation = `${standing.timeline} ${standing.gaps} ${describeVoters(standing.members)}`
+    const isStale = canRehearse && this.#isStale(situation)
+    const kept = await this.#keepCurrent(standing, isStale || isLeaderless)
+    if (kept === undefined && !isStale && !isLeaderless) return
+    const found = await readArchive(data, target, signal, kept)
+    if (isLeaderless) this.#noteAhead(found)
+    if (canRehearse) await this.#rehearse(found, standing, situation)
+  }
+
+  get #nowMs(): number {
+    return this.#options.data.environment.clock.nowMs()
+  }
+
+  #update(changes: Partial<BackupView>): void {
+    this.#view = { ...this.#view, ...changes }
+  }
+
+  #standing(): Standing {
+    const { backup, log } = this.#options
+    const { archivedIndex, archivedRevision, gaps, failing } = backup.status()
+    const timeline = backup.origin()?.timeline
+    return {
+      awaitsBase: timeline !== undefined && archivedIndex === 0,
+      timeline: archivedIndex > 0 ? timeline : undefined,
+      archivedRevision,
+      gaps,
+      isFailing: failing,
+      members: log.membership.members,
+      hasMembers: archivedIndex >= Math.max(1, log.membership.index),
+    }
+  }
+
+  #subject(): Subject {
+    const { data, target, recoveries } = this.#options
+    return {
+      flags: data.configuration,
+      location: target.locate(),
+      standing: this.#standing(),
+      revision: data.store.recorded.revision,
+      isFresh: this.#isFresh,
+      isUnpublished: recoveries.isUnpublished(),
+      volumeBytes: data.space.disks[0]?.totalBytes,
+    }
+  }
+
+  /** Updates the parts of the view that need no request. Returns whether a read is due for lack of a leader. */
+  #noteMember({ timeline, members, hasMembers, isFailing }: Standing): boolean {
+    const { store, configuration } = this.#options.data
+    const { leaderId, applied, commit } = store.getRaftStatus()
+    const { peak, rehearsal } = this.#view
+    const isSuperseded = peak.index <= (rehearsal?.loaded?.base.position.index ?? 0)
+    if (store.storedBytes > peak.bytes || isSuperseded)
+      this.#update({ peak: { bytes: store.storedBytes, index: applied } })
+    if (hasMembers && !isFailing) this.#update({ members })
+    if (timeline === undefined) this.#update({ rival: undefined })
+    if (timeline === undefined && !configuration.restoreIfEmpty) {
+      this.#update({ rehearsal: undefined })
+      this.#rehearsed = undefined
+    }
+    if (leaderId === 0n) return applied >= commit && this.#nowMs >= this.#leaderlessDueMs
+    this.#update({ aheadRevision: undefined })
+    this.#leaderlessDueMs = this.#nowMs + electionGraceMs
+    return false
+  }
+
+  /** Makes the writer's timeline the current one, or finds what is in its way. Returns the state if it has read that. */
+  async #keepCurrent(standing: Standing, mustRead: boolean): Promise<ArchiveState | undefined> {
+    const { data, target, memory, recoveries, signal } = this.#options
+    const { clock, logger, disk } = data.environment
+    const { timeline } = standing
+    if (timeline === undefined) this.#lookDueMs = 0
+    if (timeline === undefined || (!mustRead && this.#nowMs < this.#lookDueMs)) return undefined
+    const keeper = this.#keeperOf(timeline, standing.gaps)
+    let state: ArchiveState | undefined
+    try {
+      const startMs = Math.floor(clock.dateMs())
+      const hasChanged = await keeper.look(signal)
+      // A bare mount point shows no recovery either.
+      if (keeper.isUnchallenged && !memory.isMissing) memory.checkedMs = startMs
+      if (hasChanged || mustRead || this.#isKeeperFailing) {
+        const before = await readArchiveState(target, disk, signal)
+        const hasWritten = await keeper.settle(before.catalogue, signal)
+        state = hasWritten ? await readArchiveState(target, disk, signal) : before
+        const own = { timeline, wasEmpty: this.#wasEmpty }
+        this.#noteRival(await findRival(data, { ...state, target }, own, signal))
+      }
+      if (keeper.isUndisputed) await recoveries.publish(signal)
+      this.#isKeeperFailing = false
+    } catch (error) {
+      if (!this.#isKeeperFailing && !signal.aborted)
+        logger.warn('cannot check the current timeline', { error })
+      this.#isKeeperFailing = true
+    }
+    this.#lookDueMs = this.#nowMs + lookMs
+    return state
+  }
+
+  #keeperOf(timeline: string, gaps: number): CurrentKeeper {
+    const { data, target, recoveries, signal } = this.#options
+    const tenure = `${timeline} ${gaps}`
+    if (this.#keeping?.tenure !== tenure) {
+      const confirm = () => recoveries.checkBackup(signal)
+      const keeper = new CurrentKeeper(target, timeline, data.environment.clock, confirm)
+      this.#keeping = { keeper, tenure }
+    }
+    return this.#keeping.keeper
+  }
+
+  #noteRival(rival: Rival | undefined): void {
+    const { configuration, environment } = this.#options.data
+    const reported = this.#view.rival?.timeline.id
+    this.#update({ rival, hasCompared: true })
+    if (rival === undefined || rival.timeline.id === reported) return
+    const subject = this.#subject()
+    const { detail, remedy } = rivalProblem(rival, subject)
+    const message = rival.isUnused
+      ? 'this cluster started empty, but its backup holds earlier data'
+      : "this cluster's timeline is not the backup's current one"
+    environment.logger.error(message, {
+      location: subject.location,
+      timeline: rival.timeline.id,
+      revision: rival.timeline.end.revision,
+      problem: detail,
+      hint: withOwnCommand(configuration, remedy),
+    })
+  }
+
+  #noteAhead(found: FoundArchive): void {
+    if (!('error' in found.facts)) this.#update({ aheadRevision: this.#warnIfAhead(found) })
+    this.#leaderlessDueMs = this.#nowMs + pauses.leaderlessMs
+  }
+
+  /** Returns the backup's revision if that is ahead of this member's. */
+  #warnIfAhead({ facts }: FoundArchive): number | undefined {
+    const { store, identity, environment } = this.#options.data
+    const { revision } = store.recorded
+    if (facts.kind !== 'restorable' || facts.clusterId !== identity.clusterId) return undefined
+    if (facts.revision <= revision) return undefined
+    environment.logger.warn('the backup is ahead of this member', {
+      revision,
+      archivedRevision: facts.revision,
+      hint: 'a cluster forced from this member lacks the later writes; "metastore recover" compares both sources',
+    })
+    return facts.revision
+  }
+
+  async #rehearse(found: FoundArchive, standing: Standing, situation: string): Promise<void> {
+    const { data, signal } = this.#options
+    const rehearsal = await rehearse(found, standing, signal)
+    const failure = rehearsalProblem({ ...this.#view, rehearsal }, data.configuration)
+    this.#failures = failure ? this.#failures + 1 : 0
+    // A single failure may be a lost request, or a race with the writer.
+    if (this.#failures !== 1) this.#update({ rehearsal })
+    const error = errorOf(rehearsal)
+    if (this.#failures > 1 && error && !signal.aborted)
+      data.environment.logger.warn('cannot restore the backup', { error })
+    this.#rehearsed = { situation, atMs: this.#nowMs, failure }
+  }
+
+  #isStale(situation: string): boolean {
+    const last = this.#rehearsed
+    return last?.situation !== situation || this.#nowMs >= last.atMs + this.#pauseMs(last.failure)
+  }
+
+  #pauseMs(failure: Problem | undefined): number {
+    if (failure) {
+      const maxMs = failure.id === 'backup-key' ? keyRetryMs : retries.maxMs
+      return backoffBoundMs({ ...retries, maxMs }, this.#failures - 1)
+    }
+    if (spaceProblem(this.#view, this.#subject())) return retries.maxMs
+    return this.#view.rival ? pauses.rivalMs : pauses.healthyMs
+  }
+}
