@@ -220,6 +220,12 @@ function planBesideCluster(
       ],
     )
   }
+  if (from === undefined && isStranger(facts, live)) {
+    return stop('choose', `a cluster is running at ${first.url}, and does not know this member`, [
+      rehearsal(facts),
+      `to join it as a voter: ${command} --from cluster`,
+    ])
+  }
   return planJoin(facts, {
     ...first,
     peerUrls: live.map(({ url }) => url),
@@ -229,6 +235,19 @@ function planBesideCluster(
     reason: 'it is already running',
     next: [],
   })
+}
+
+/** Whether only the backup connects this machine with the cluster. A rehearsal that joined would cost it a quorum. */
+function isStranger(facts: RecoveryFacts, live: readonly RunningPeer[]): boolean {
+  const { local, prepared, initialCluster = [], name, peerUrls } = facts
+  if (local.kind !== 'empty' || prepared !== undefined) return false
+  if (live.some(({ url }) => initialCluster.some((each) => isAt(each, [url])))) return false
+  return live
+    .flatMap(({ members, history }) => [
+      ...members,
+      ...(history?.ancestry?.at(-1)?.awaited?.members ?? []),
+    ])
+    .every((each) => each.name !== name && !isAt(each, peerUrls))
 }
 
 /** Whether the local data is still in place, and as its cluster knows it. */

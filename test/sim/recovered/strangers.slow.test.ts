@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest'
+import { type RecoveryRequest, recover } from '../../../src/extras/recovery/recover/recover.js'
+import { put } from '../scenarios/requests.js'
+import { SimulatedCluster } from '../simulated-cluster.js'
+import { clusterFlags, configurationOf } from '../world/machine.js'
+import { backupFlags, Site, settleMs } from './site.js'
+
+const aloneFlags = (host: string) => [...clusterFlags(host, [host]), ...backupFlags]
+
+/** Runs `recover` on a machine whose `--initial-cluster` names only itself. */
+async function recoverAlone(
+  cluster: SimulatedCluster,
+  host: string,
+  request: RecoveryRequest = {},
+  ...flags: string[]
+) {
+  const configuration = configurationOf([...aloneFlags(host), ...flags])
+  const running = cluster
+    .machine(host)
+    .runCommand((environment) => recover(configuration, environment, request))
+  return (await cluster.complete(running)).plan
+}
+
+test("a rehearsal with production's backup URL joins production only when told to", async () => {
+  const { cluster } = await Site.start(backupFlags)
+  const plan = await recoverAlone(cluster, 'trial')
+  expect(plan).toMatchObject({
+    action: 'choose',
+    next: [expect.stringMatching(/^to rehearse/), expect.stringMatching(/--from cluster$/)],
+  })
+  expect(await recoverAlone(cluster, 'trial', { from: 'cluster' })).toMatchObject({
+    action: 'join',
+  })
+  cluster.machine('trial').start(aloneFlags('trial'))
+  await cluster.converged(['a', 'b', 'c', 'trial'])
+})
+
+test('a machine joins unasked if either side names the other', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  site.killAll()
+  await site.seed('a', 'local')
+  await site.serve('a')
+  await cluster.advance(settleMs)
+  cluster.wipeDisk('b')
+  const plans = [
+    await recoverAlone(cluster, 'b', {}, '--name=new', '--initial-cluster=new=http://b:2380'),
+    await recoverAlone(cluster, 'x', {}, '--name=c', '--initial-cluster=c=http://x:2380'),
+    await recoverAlone(cluster, 'y', {}, ...clusterFlags('y', ['a', 'y'])),
+  ]
+  expect(plans.map(({ action }) => action)).toEqual(['join', 'join', 'join'])
+})
+
+test('recover and an automatic restore choose the same timeline of a shared backup', async () => {
+  const cluster = await SimulatedCluster.start({ names: ['a'], flags: backupFlags })
+  await put(cluster, 'a', 'owner', 'a')
+  await cluster.advance(settleMs)
+  await cluster.stop('a')
+  const other = cluster.machine('z')
+  const ownerAfterStart = async (...flags: string[]) => {
+    other.start([...aloneFlags('z'), ...flags])
+    await cluster.converged(['z'])
+    const { kvs } = await cluster.complete(cluster.store('z').range({ key: Buffer.from('owner') }))
+    return kvs.map(({ value }) => String(value)).join()
+  }
+  expect(await ownerAfterStart('--restore-if-empty=false')).toBe('')
+  await put(cluster, 'z', 'owner', 'z')
+  await cluster.advance(settleMs)
+  cluster.wipeDisk('z')
+  expect(await recoverAlone(cluster, 'z')).toMatchObject({ action: 'seed', source: 'backup' })
+  expect(await ownerAfterStart()).toBe('z')
+})
