@@ -24,6 +24,7 @@ export class CurrentKeeper {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #confirm: (() => Promise<void>) | undefined
   #last: (Omit<Sighting, 'ageMs'> & { readonly atMs: number }) | undefined
+  #looked: CurrentRecord | undefined
   #lookedMs = 0
   #heldSinceMs = Number.POSITIVE_INFINITY
   #contestedMs = Number.NEGATIVE_INFINITY
@@ -64,6 +65,7 @@ export class CurrentKeeper {
     // A recovery contests the record when it is prepared, and moves it only once it has a base.
     if (record?.isContested) this.#contestedMs = atMs
     const hasPaused = atMs - this.#lookedMs > maxPauseMs
+    this.#looked = record
     this.#lookedMs = atMs
     if (!isHeld || hasPaused || atMs - this.#contestedMs < contestMs) this.#offersDueMs = 0
     if (!isHeld) await this.#confirm?.()
@@ -76,8 +78,12 @@ export class CurrentKeeper {
   /** Makes the timeline current if it may. Call after {@link look}. Returns whether it has changed the archive. */
   async settle(catalogue: Catalogue, signal?: AbortSignal): Promise<boolean> {
     const own = restorableTimeline(catalogue, this.#timeline)
-    if (own === undefined) return false
-    const last = this.#last && { ...this.#last, ageMs: this.#lookedMs - this.#last.atMs }
+    const { timeline, isContested } = catalogue.current ?? {}
+    // A record that has changed since needs another look, which asks whether the cluster was replaced.
+    const isLookedAt =
+      timeline === this.#looked?.timeline && isContested === this.#looked?.isContested
+    if (own === undefined || !isLookedAt) return false
+    const last = this.#last && { ...this.#last, ageMs: this.#clock.nowMs() - this.#last.atMs }
     const record = nextRecord(catalogue, own, last)
     const hasChanged = record !== catalogue.current
     if (hasChanged) await writeCurrent(this.#target, record, signal)

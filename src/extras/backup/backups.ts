@@ -6,6 +6,7 @@ import { ContinuousBackup, findOwnBases } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { startJob } from '../../base/async/jobs.js'
 import { program } from '../../base/caller.js'
+import { messageOf } from '../../base/errors/errors.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
 import type { OpenedData } from '../../member/open/open-data.js'
@@ -39,6 +40,8 @@ export class Backups {
   #scheduled: ScheduledBackups | undefined
   #gapFoundMs = Number.NEGATIVE_INFINITY
   #comparedMs: number | undefined
+  #checking: Promise<void> | undefined
+  #lastError: string | undefined
 
   constructor(
     data: OpenedData,
@@ -61,7 +64,16 @@ export class Backups {
     this.monitor =
       continuous &&
       log &&
-      new BackupMonitor({ data, target, backup: continuous, log, memory, recoveries, signal })
+      new BackupMonitor({
+        data,
+        target,
+        backup: continuous,
+        log,
+        memory,
+        recoveries,
+        signal,
+        onError: this.#onError,
+      })
     this.#marks = continuous && log && new AbandonedMarks(data, target, continuous, log)
     data.problems.register(() => this.#problems())
   }
@@ -90,18 +102,39 @@ export class Backups {
     }
     // Closing does not wait for these, because a call to a hung file system cannot be canceled.
     const { signal } = this.#closing
-    startJob('monitoring the backup', { clock, signal, run: () => this.#watch(signal) })
+    startJob('monitoring the backup', {
+      clock,
+      signal,
+      run: () => this.#watch(signal),
+      onError: this.#onError,
+    })
     this.#marks?.start(signal)
   }
 
-  /** Each part sends requests only when it is due, and none rejects. */
+  /** Each part sends requests only when it is due. A slow check must not delay the writer's look at its timeline. */
   async #watch(signal: AbortSignal): Promise<void> {
-    await this.#key.checkIfDue(signal)
+    this.#checking ??= this.#check(signal)
+      .catch(this.#onError)
+      .finally(() => {
+        this.#checking = undefined
+      })
     if (this.monitor === undefined) return
     await this.#compareIfDue(signal)
     await this.monitor.refresh()
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
+    await this.#key.checkIfDue(signal)
+    if (this.monitor === undefined) return
     await this.#marks?.clearIfDue(signal)
     await this.#recoveries.readOffersIfDue(signal)
+  }
+
+  /** The store has failed, or has not applied its first entries. It reports that itself. */
+  readonly #onError = (error: unknown): void => {
+    if (this.#closing.signal.aborted || messageOf(error) === this.#lastError) return
+    this.#lastError = messageOf(error)
+    this.#data.environment.logger.warn('cannot monitor the backup', { error })
   }
 
   /** Lists the archive once per process, and then only while it is missing. A writer also does when it starts. */
@@ -112,8 +145,8 @@ export class Backups {
       ? nowMs >= (this.#comparedMs ?? Number.NEGATIVE_INFINITY) + missingPollMs
       : this.#comparedMs === undefined && this.#continuous?.status().archivedIndex
     if (!isDue) return
-    this.#comparedMs = nowMs
     const bootstrap = { clusterId: identity.clusterId, directories: peers.directory.backupOwners() }
+    this.#comparedMs = nowMs
     const compare = this.#memory.beginListing(store.appliedLog?.last.index ?? 0, signal)
     // Other checks report a target that cannot be listed.
     const bases = await findOwnBases(this.#target, bootstrap, signal).catch(() => undefined)

@@ -192,6 +192,21 @@ test('a revived cluster reports a successor that has not moved the record, and l
   expect([await archive.writer('1')(), await archive.found()]).toEqual(['2', '2'])
 })
 
+test('a writer does not take back a record that has moved since its look', async () => {
+  const archive = new Archive()
+  await archive.begin('1', 1)
+  const keeper = new CurrentKeeper(archive, id('1'), { nowMs: () => archive.nowMs })
+  await keeper.look()
+  await keeper.settle(await readCatalogue(archive))
+  await keeper.look()
+  await (await archive.begin('2', 10, 'restored'))()
+  expect(await keeper.settle(await readCatalogue(archive))).toBe(false)
+  await keeper.look()
+  archive.nowMs += 60_000
+  expect(await keeper.settle(await readCatalogue(archive))).toBe(false)
+  expect(await archive.found()).toBe('2')
+})
+
 const contenders = [
   ['restored', 'b'],
   ['behind', 'a'],

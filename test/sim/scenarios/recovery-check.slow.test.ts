@@ -1,4 +1,6 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import * as rehearsals from '../../../src/extras/backup/monitor/rehearse.js'
+import { probeForWriter } from '../../../src/extras/recovery/recover/look-backup.js'
 import { recordsPathOf } from '../../../src/topics/backup/index.js'
 import { bytes } from '../../support/requests.js'
 import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
@@ -208,6 +210,17 @@ test('a check takes a few requests however many segments there are, and a status
   const { statuses } = cluster.machine(standby).port.services
   for (let count = 0; count < 20; count++) await cluster.complete(statuses.survey())
   expect(requests.get(standby)).toBe(0)
+})
+
+test('the writer responds to a recovery while its check of the backup hangs', async () => {
+  const cluster = await backedUp()
+  using hung = vi.spyOn(rehearsals, 'rehearse').mockReturnValue(new Promise(() => {}))
+  await problemsAfterRestart(cluster)
+  expect(hung).toHaveBeenCalledOnce()
+  const probing = cluster.machine('z').runCommand(async (environment) => {
+    return probeForWriter(await environment.openBackupTarget(bucketUrl, {}), environment)
+  })
+  expect(await cluster.complete(probing)).toBe(true)
 })
 
 test('an idle cluster sends its backup few requests', async () => {

@@ -43,6 +43,36 @@ test('a cluster that started empty reports it, also after a restart, until the r
   expect(await problemsOf(cluster)).not.toContain('backup-not-current')
 })
 
+test('a writer that regains its role reports the other timeline again', async () => {
+  const cluster = await SimulatedCluster.start({ flags })
+  await put(cluster, 'a', 'key', 'old')
+  await cluster.advance(settleMs)
+  for (const name of 'abc') cluster.wipeDisk(name)
+  for (const name of 'abc') cluster.launch(name)
+  await cluster.converged()
+  await put(cluster, 'a', 'key', 'new')
+  await cluster.advance(settleMs)
+  const statusesOf = (name: string) => cluster.machine(name).port.services.statuses
+  const writer = cluster.running.find((name) => statusesOf(name).backups().archive.writing)
+  for (const name of 'abc') {
+    await cluster.stop(name)
+    await cluster.start(name, ['--restore-if-empty'])
+  }
+  const handOver = async (to: string) => {
+    cluster.bucket.isUnreachable = (name) => name !== to
+    for (let round = 0; !statusesOf(to).backups().archive.writing || round < 3; round++) {
+      await put(cluster, 'a', 'key', 'newer')
+      await cluster.advance(settleMs)
+    }
+    return statusesOf(to)
+      .own()
+      .problems.findings.map(({ id }) => id)
+  }
+  const other = cluster.running.find((name) => name !== writer)
+  for (const name of [writer, other, writer])
+    expect(await handOver(name)).toContain('backup-not-current')
+})
+
 test.each([{ isUsed: false }, { isUsed: true }])(
   'a cluster that started empty does not take over a backup that is mounted later: %j',
   async ({ isUsed }) => {

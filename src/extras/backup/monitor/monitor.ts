@@ -59,6 +59,7 @@ export interface MonitorOptions {
   readonly memory: ArchiveMemory
   readonly recoveries: Recoveries
   readonly signal: AbortSignal
+  readonly onError: (error: unknown) => void
 }
 
 /** Keeps a member's view of its continuous backup, so that a status request sends nothing to the target. */
@@ -75,6 +76,9 @@ export class BackupMonitor {
   #rehearsed: { situation: string; atMs: number; failure: Problem | undefined } | undefined
   /** How many rehearsals in a row have found a problem. */
   #failures = 0
+  #rehearsing: Promise<void> | undefined
+  /** Whether the record has changed, or the writer is new, and the archive has not been read since. */
+  #isUnsettled = false
   #isKeeperFailing = false
 
   constructor(options: MonitorOptions) {
@@ -115,11 +119,11 @@ export class BackupMonitor {
     }).catch((error: unknown) => logger.warn('cannot tell whether the backup is ahead', { error }))
   }
 
-  /** Reads what is due. Whatever needs the whole archive shares one read of it. Never rejects. */
+  /** Reads what is due. Whatever needs the whole archive shares one read of it. */
   async refresh(): Promise<void> {
     const { data, target, recoveries, signal } = this.#options
     const standing = this.#standing()
-    const isLeaderless = this.#noteMember(standing)
+    const isLeaderless = this.#noteMember(standing) && !this.#rehearsing
     // A writer that cannot begin never reads the current timeline.
     if (standing.timeline === undefined && standing.isFailing) recoveries.askAgain()
     const canRehearse =
@@ -127,12 +131,22 @@ export class BackupMonitor {
       !standing.isFailing &&
       (standing.timeline !== undefined || data.configuration.restoreIfEmpty)
     const situation = `${standing.timeline} ${standing.gaps} ${describeVoters(standing.members)}`
-    const isStale = canRehearse && this.#isStale(situation)
+    const isStale = canRehearse && !this.#rehearsing && this.#isStale(situation)
     const kept = await this.#keepCurrent(standing, isStale || isLeaderless)
     if (kept === undefined && !isStale && !isLeaderless) return
-    const found = await readArchive(data, target, signal, kept)
-    if (isLeaderless) this.#noteAhead(found)
-    if (canRehearse) await this.#rehearse(found, standing, situation)
+    const conclude = async () => {
+      const found = await readArchive(data, target, signal, kept)
+      if (isLeaderless) this.#noteAhead(found)
+      if (canRehearse) await this.#rehearse(found, standing, situation)
+    }
+    // A recovery gives the writer only seconds to respond, so the next look must not wait for this.
+    const rehearsing: Promise<void> = Promise.resolve(this.#rehearsing)
+      .then(conclude)
+      .catch(this.#options.onError)
+      .finally(() => {
+        if (this.#rehearsing === rehearsing) this.#rehearsing = undefined
+      })
+    this.#rehearsing = rehearsing
   }
 
   get #nowMs(): number {
@@ -184,6 +198,7 @@ export class BackupMonitor {
     if (timeline === undefined && !configuration.restoreIfEmpty) {
       this.#update({ rehearsal: undefined })
       this.#rehearsed = undefined
+      this.#failures = 0
     }
     if (leaderId === 0n) return applied >= commit && this.#nowMs >= this.#leaderlessDueMs
     this.#update({ aheadRevision: undefined })
@@ -196,21 +211,25 @@ export class BackupMonitor {
     const { data, target, memory, recoveries, signal } = this.#options
     const { clock, logger, disk } = data.environment
     const { timeline } = standing
-    if (timeline === undefined) this.#lookDueMs = 0
+    if (timeline === undefined) {
+      this.#lookDueMs = 0
+      this.#isUnsettled = true
+    }
     if (timeline === undefined || (!mustRead && this.#nowMs < this.#lookDueMs)) return undefined
     const keeper = this.#keeperOf(timeline, standing.gaps)
     let state: ArchiveState | undefined
     try {
       const startMs = Math.floor(clock.dateMs())
-      const hasChanged = await keeper.look(signal)
+      if (await keeper.look(signal)) this.#isUnsettled = true
       // A bare mount point shows no recovery either.
       if (keeper.isUnchallenged && !memory.isMissing) memory.checkedMs = startMs
-      if (hasChanged || mustRead || this.#isKeeperFailing) {
+      if (mustRead || this.#isUnsettled) {
         const before = await readArchiveState(target, disk, signal)
         const hasWritten = await keeper.settle(before.catalogue, signal)
         state = hasWritten ? await readArchiveState(target, disk, signal) : before
         const own = { timeline, wasEmpty: this.#wasEmpty }
         this.#noteRival(await findRival(data, { ...state, target }, own, signal))
+        this.#isUnsettled = false
       }
       if (keeper.isUndisputed) await recoveries.publish(signal)
       this.#isKeeperFailing = false

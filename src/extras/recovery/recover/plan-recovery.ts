@@ -201,7 +201,7 @@ function planBesideCluster(
       'reject',
       `a cluster is running at ${first.url}, and this would make a second one`,
       [
-        `to join it: ${command}`,
+        isStranger(facts, live) ? rehearsal(facts) : `to join it: ${command}`,
         'to replace its data, stop every member and run this command again',
       ],
     )

@@ -39,7 +39,7 @@ export class RecoveryProgress {
   readonly #startup: IdentifiedStartup
   readonly #store: ReplicatedStore
   #decoded: { readonly text: string; readonly ancestry: Ancestry } = { text: '', ancestry: [] }
-  #offersReadMs = Number.NEGATIVE_INFINITY
+  #offersDueMs = 0
 
   constructor(startup: IdentifiedStartup, store: ReplicatedStore, peers: PeerHost) {
     this.#startup = startup
@@ -68,12 +68,12 @@ export class RecoveryProgress {
 
   /** Only the leader reads them, after a recovery. A failing backup is reported elsewhere. */
   async readOffersIfDue(target: Target, signal: AbortSignal): Promise<void> {
-    const fork = this.#isLeader() ? this.#fork : undefined
-    if (fork === undefined || !mayGetReports(fork)) return
     const nowMs = this.#startup.environment.clock.nowMs()
-    const pauseMs = fork.awaited?.voters === 0 ? completeOffersPauseMs : offersPauseMs
-    if (nowMs < this.#offersReadMs + pauseMs) return
-    this.#offersReadMs = nowMs
+    if (!this.#isLeader() || nowMs < this.#offersDueMs) return
+    const fork = this.#fork
+    const isComplete = fork?.awaited?.voters === 0
+    this.#offersDueMs = nowMs + (isComplete ? completeOffersPauseMs : offersPauseMs)
+    if (fork === undefined || !mayGetReports(fork)) return
     const offers = await readOffers(target, signal).catch(() => [])
     // The write may wait for a quorum, which must not hold up the caller.
     if (offers.length > 0) this.#record(offers, signal).catch(() => {})
