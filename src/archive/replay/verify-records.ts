@@ -20,6 +20,9 @@ export async function verifyRecords(
   const problems: string[] = []
   let [missing, expired, trimmed] = [0, 0, 0]
   const runs = await reader.runs(timeline)
+  const firstMs = runs[0]?.startMs ?? 0
+  /** The last run that continues a chain whose start was deleted. */
+  let resumed: RecordRunId | undefined
   for (const run of runs) {
     for await (const chunk of reader.chunks(run)) {
       if (chunk instanceof MetastoreError) {
@@ -27,16 +30,17 @@ export async function verifyRecords(
         continue
       }
       const chain = `${chunk.groupId} ${chunk.sinceMs}`
-      const end =
-        ends.get(chain) ?? (chunk.sinceMs < run.startMs ? chunk.offset : chunk.firstOffset)
-      if (!ends.has(chain) && run === runs[0]) trimmed += Math.max(0, end - chunk.firstOffset)
+      const end = ends.get(chain) ?? (chunk.sinceMs < firstMs ? chunk.offset : chunk.firstOffset)
+      if (!ends.has(chain) && end > chunk.firstOffset) {
+        trimmed += end - chunk.firstOffset
+        resumed = run
+      }
       missing += Math.max(0, chunk.offset - chunk.expired - end)
       expired += chunk.expired
       ends.set(chain, Math.max(end, chunk.endOffset))
     }
   }
-  const [first] = runs
-  if (first && trimmed > 0 && !(await hasRecordsSince(target, first, signal)))
+  if (resumed && !(await hasRecordsSince(target, resumed, signal)))
     problems.push(
       `gap in the topic records: ${trimmed} were only in .records files, which are missing`,
     )
@@ -51,7 +55,7 @@ export async function verifyRecords(
   if (expired > 0) report(`gap in the topic records: ${expired} expired before they were archived`)
 }
 
-/** Retention deletes a run only once a later snapshot has its records. That may no longer be a base. */
+/** Retention deletes a run only once a later snapshot has its records. That may no longer be a base, but a restore then needs a base after it. */
 async function hasRecordsSince(
   target: Target,
   { timeline, startMs }: RecordRunId,
@@ -64,6 +68,6 @@ async function hasRecordsSince(
     (name) =>
       (snapshotDateMs(name) ?? 0) > startMs &&
       names.has(recordsName(name)) &&
-      (own.has(name) || !all.has(name)),
+      (own.has(name) || (!all.has(name) && [...own].some((base) => name < base))),
   )
 }
