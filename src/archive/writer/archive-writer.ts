@@ -28,6 +28,7 @@ import { HashRecorder } from './hash-recorder.js'
 import { baseCheckMs, IntegrityCheck, runCheckMs } from './integrity-check.js'
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
+import type { RecordCheck } from './record-check.js'
 import { hasForkedFrom, recordLineage, updateAncestry } from './record-lineage.js'
 import { RunWriter } from './run-writer.js'
 import {
@@ -77,6 +78,8 @@ export interface ArchiveWriterOptions {
   readonly onFailure: (error: unknown) => void
   /** Called if a file that this member has stored is gone. */
   readonly onFileGone: () => void
+  /** Undefined unless this member archives topic records. */
+  readonly recordCheck: () => RecordCheck | undefined
   /** Called when part of the history can no longer be restored. */
   readonly onGap?: () => void
   readonly compress: Compress
@@ -500,10 +503,17 @@ export class ArchiveWriter {
     const { target, logger, onFileGone } = this.#options
     if (this.#role === 'writer' && !this.#isDraining) await this.#check.lookForOtherWriters(tenure)
     const verdict = await this.#check.run(tenure)
-    if (verdict !== 'gone') return verdict === 'intact'
-    onFileGone()
+    if (verdict === 'intact' || verdict === 'diverged') return verdict === 'intact'
     this.#countGap()
     this.#archived = { index: 0, revision: 0 }
+    if (verdict === 'damaged') {
+      tenure.hasBase = false
+      logger.error('the newest snapshot of the continuous backup is damaged; taking another', {
+        location: target.locate(),
+      })
+      return true
+    }
+    onFileGone()
     logger.error('files of the continuous backup have disappeared; was it deleted or unmounted?', {
       location: target.locate(),
     })

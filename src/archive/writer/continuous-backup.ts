@@ -37,7 +37,7 @@ export interface BaseArchive {
 export interface ContinuousBackupOptions
   extends Omit<
     ArchiveWriterOptions,
-    'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure' | 'onFileGone'
+    'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure' | 'onFileGone' | 'recordCheck'
   > {
   readonly takeBase: (signal: AbortSignal) => Promise<unknown>
   readonly configuration: { readonly intervalMs: number; readonly retentionMs: number }
@@ -110,6 +110,7 @@ export class ContinuousBackup implements BaseArchive {
       },
       onFailure: (error) => this.onFailure(error),
       onFileGone: () => this.#records?.forgetEnd(),
+      recordCheck: () => this.#records?.check,
     })
     this.#merges = new MergeTask({ ...this.#options, signal: this.#closing.signal }, this.#writer)
   }

@@ -1,14 +1,20 @@
+import { hasCode } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { AppliedLog } from '../../store/index.js'
-import { findTip, type Tip } from '../format/index.js'
+import { isOwnSnapshot } from '../format/catalogue/bases.js'
+import { findTip, type RunManifest, type Tip } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import type { LogReader } from './log-reader.js'
+import type { Probe, RecordCheck } from './record-check.js'
 import { hasSameHistory, isContinuedByOther } from './starting-point.js'
 import type { Tenure } from './writer-state.js'
 
 export const runCheckMs = 5000
 export const baseCheckMs = 60_000
+
+/** `damaged` means the newest snapshot. */
+type Verdict = 'intact' | 'diverged' | 'gone' | 'damaged'
 
 export interface IntegrityCheckOptions {
   readonly target: Target
@@ -23,6 +29,7 @@ export interface IntegrityCheckOptions {
   ) => Promise<Result>
   /** Called if a file that this member has stored is gone, which a merge explains too. */
   readonly onFileGone: () => void
+  readonly recordCheck: () => RecordCheck | undefined
   readonly onTip: (tenure: Tenure, tip: Tip) => void
 }
 
@@ -31,24 +38,22 @@ export class IntegrityCheck {
   /** The last file that this member has stored, for keys or for records. An older copy of the archive lacks it. */
   newestKey: string | undefined
   readonly #options: IntegrityCheckOptions
+  #turn = 0
 
   constructor(options: IntegrityCheckOptions) {
     this.#options = options
   }
 
   /** Sends no request unless a check is due. */
-  async run(tenure: Tenure): Promise<'intact' | 'diverged' | 'gone'> {
+  async run(tenure: Tenure): Promise<Verdict> {
     const { target, clock, call, onFileGone } = this.#options
     const nowMs = clock.nowMs()
     if (nowMs < tenure.runCheckAtMs) return 'intact'
+    if (tenure.hasBase && nowMs >= tenure.baseCheckAtMs) return this.#checkTip(tenure, nowMs)
     const { manifestKey } = tenure.run
-    const exists = async (key: string) =>
-      (await call(1, (signal) => target.size(key, { signal }))) !== undefined
-    if (tenure.hasBase && nowMs >= tenure.baseCheckAtMs)
-      return (await exists(manifestKey)) ? this.#checkTip(tenure, nowMs) : 'gone'
     const { probeKey = manifestKey } = tenure
     const { newestKey } = this
-    if (await exists(probeKey)) {
+    if ((await call(1, (signal) => target.size(probeKey, { signal }))) !== undefined) {
       tenure.runCheckAtMs = nowMs + runCheckMs
       tenure.probeKey = newestKey
       return 'intact'
@@ -77,16 +82,37 @@ export class IntegrityCheck {
     tenure.baseCheckAtMs = 0
   }
 
-  async #checkTip(tenure: Tenure, nowMs: number): Promise<'intact' | 'diverged' | 'gone'> {
-    const { target, clock, call, onTip } = this.#options
+  async #checkTip(tenure: Tenure, nowMs: number): Promise<Verdict> {
+    const { target, clock, call, onTip, onFileGone, recordCheck } = this.#options
     const { manifest, position } = tenure.run
+    const findProbes = recordCheck()?.beginListing()
     const tip = await call(2, (signal) => findTip(target, manifest.timeline, signal))
     // The listing grows with the segments since the base, and holds up the next one.
     tenure.baseCheckAtMs = nowMs + Math.max(baseCheckMs, 100 * (clock.nowMs() - nowMs))
-    if (tip !== undefined && (await this.#hasDiverged(tip, tenure))) return 'diverged'
-    if (tip?.hasBase !== true || tip.position.index < position.index) return 'gone'
+    const isOwn = ({ writer, after }: RunManifest) =>
+      writer === manifest.writer && after.index === manifest.after.index
+    if (!tip?.manifests.some(isOwn)) return 'gone'
+    if (await this.#hasDiverged(tip, tenure)) return 'diverged'
+    if (!tip.hasBase || tip.position.index < position.index) return 'gone'
     tenure.runCheckAtMs = nowMs + runCheckMs
     onTip(tenure, tip)
+    const probes = findProbes ? findProbes(tip.listing) : []
+    if (probes === undefined) onFileGone()
+    return this.#spotCheck(tip, probes ?? [])
+  }
+
+  /** The runs of records and the snapshot take turns, so that an idle cluster's requests do not grow with them. */
+  async #spotCheck({ base }: Tip, probes: readonly Probe[]): Promise<Verdict> {
+    const { target, call, onFileGone } = this.#options
+    const probe = probes[this.#turn]
+    this.#turn = probe ? this.#turn + 1 : 0
+    // The rehearsal of a restore reports files that cannot be read.
+    const passes = (check: Probe) =>
+      call(1, check).catch((error: unknown) => !hasCode(error, 'data-corrupt'))
+    if (probe) {
+      if (!(await passes(probe))) onFileGone()
+    } else if (base && !(await passes((signal) => isOwnSnapshot(target, base, signal))))
+      return 'damaged'
     return 'intact'
   }
 

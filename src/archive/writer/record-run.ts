@@ -7,12 +7,15 @@ import {
   type RecordRunId,
   type RecordTip,
 } from '../format/index.js'
+import type { Target } from '../target/index.js'
+import { RecordCheck } from './record-check.js'
 import type { FedPage } from './record-feed.js'
 
 /** A new writer reads the header of each segment in the last run. */
 const maxRunSegments = 1000
 
 export interface RecordRunOptions {
+  readonly target: Target
   readonly put: (key: string, bytes: Buffer) => Promise<void>
   readonly dateMs: () => number
   readonly appliedIndex: () => number
@@ -23,6 +26,9 @@ export class RecordRuns {
   readonly origin: Origin
   /** Includes the pages that are not stored yet. */
   readonly cursors: Map<bigint, RecordCursor>
+  readonly check: RecordCheck
+  /** The partitions whose chain has a hole, and must begin again. */
+  readonly broken = new Set<bigint>()
   /** The last file that was stored. */
   lastKey: string | undefined
   pendingBytes = 0
@@ -38,12 +44,18 @@ export class RecordRuns {
     this.#options = options
     this.origin = origin
     this.cursors = cursors
+    this.check = new RecordCheck(options.target, origin.timeline, cursors.values())
     this.#stampMs = lastMs
   }
 
   /** The run that is being written, if it has any segment. */
   get open(): RecordRunId | undefined {
     return this.#segments > 0 ? this.#run : undefined
+  }
+
+  /** Where a partition's next page begins. Undefined if it needs a new chain. */
+  resumeAt(groupId: bigint): RecordCursor | undefined {
+    return this.broken.has(groupId) ? undefined : this.cursors.get(groupId)
   }
 
   /**
@@ -70,6 +82,7 @@ export class RecordRuns {
     }
     const { batches, ...cursor } = chunk
     this.cursors.set(groupId, cursor)
+    this.broken.delete(groupId)
     this.#pending.push(chunk)
     for (const { length } of batches) this.pendingBytes += length
     return chunk.expired
@@ -94,6 +107,7 @@ export class RecordRuns {
     this.#pending = []
     this.pendingBytes = 0
     await this.#store(key, bytes, savedMs)
+    this.check.note(this.#run, savedMs)
     this.#segments++
   }
 
@@ -102,6 +116,7 @@ export class RecordRuns {
     const run = { ...this.origin, startMs: this.#nextStamp() }
     const { key, bytes } = encodeRecordRun(run, this.#options.appliedIndex(), this.cursors.values())
     await this.#store(key, bytes, run.startMs)
+    this.check.note(run)
     this.#run = run
     this.#segments = 0
   }

@@ -9,8 +9,9 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import { type MergeTuning, mergeRecordRun, type Origin, RecordReader } from '../format/index.js'
-import type { Target } from '../target/index.js'
+import { isTargetUnavailable } from '../target/index.js'
 import { lagSince } from './lag.js'
+import type { RecordCheck } from './record-check.js'
 import type { FedPartition, RecordFeed } from './record-feed.js'
 import { type RecordRunOptions, RecordRuns } from './record-run.js'
 import { TargetCalls } from './target-calls.js'
@@ -20,13 +21,13 @@ const segmentBytes = 8 * 1024 * 1024
 const parallelReads = 8
 const timeoutMs = 120_000
 const maxRetryMs = 10_000
+const checkRetryMs = 10 * 60_000
 /** Retention deletes whole runs. */
 const maxRunMs = 3_600_000
 
 type GroupIds = ReadonlySet<bigint>
 
 export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'> {
-  readonly target: Target
   readonly clock: Clock
   readonly logger: Logger
   readonly intervalMs: number
@@ -68,6 +69,9 @@ export class RecordWriter {
   #roundMs = Number.NEGATIVE_INFINITY
   #runMs = 0
   #failuresInRow = 0
+  #nextCheckMs = Number.NEGATIVE_INFINITY
+  /** The broken chains that were last reported as a gap. */
+  #reported = ''
   /** The runs from this stamp on may have segments to merge. */
   #unmergedMs: number | undefined
 
@@ -106,6 +110,11 @@ export class RecordWriter {
     if (partitions.some((each) => each.isOffline || !this.#continues(each)))
       this.#behindMs ??= clock.nowMs()
     return lagSince(this.#behindMs, clock.nowMs())
+  }
+
+  /** Undefined until this member has found the archive's end. */
+  get check(): RecordCheck | undefined {
+    return this.#runs?.check
   }
 
   /**
@@ -161,6 +170,7 @@ export class RecordWriter {
       isLast = this.#draining.aborted
       const runs = await this.#attach(isBehind)
       if (runs === undefined) return
+      await this.#findHoles(runs)
       if (runs.open === undefined) this.#runMs = clock.nowMs()
       else if (clock.nowMs() - this.#runMs >= Math.min(everyMs, maxRunMs)) {
         await runs.beginRun()
@@ -201,6 +211,35 @@ export class RecordWriter {
     return this.#runs
   }
 
+  /** Takes about one interval at most, and continues in the next round. Old files that cannot be read hold up no new record. */
+  async #findHoles({ check, cursors, broken }: RecordRuns): Promise<void> {
+    const { clock, intervalMs, onGap } = this.#options
+    const endMs = clock.nowMs() + intervalMs
+    const mayRead = () => !check.hasRead && !this.#flush && !this.#draining.aborted
+    while (mayRead() && this.#nextCheckMs <= clock.nowMs() && clock.nowMs() < endMs) {
+      const found = await this.#calls
+        .run(timeoutMs, (signal) => check.read(signal))
+        .catch((error: unknown) => {
+          if (this.#closing.aborted || isTargetUnavailable(error)) throw error
+          this.#nextCheckMs = clock.nowMs() + checkRetryMs
+          this.#warnings.warn('cannot check the archived topic records', { error })
+          return []
+        })
+      const chains = found.filter(
+        ({ groupId, sinceMs }) => cursors.get(groupId)?.sinceMs === sinceMs,
+      )
+      for (const { groupId } of chains) broken.add(groupId)
+      const names = chains.map(({ groupId, sinceMs }) => `${groupId}:${sinceMs}`).join()
+      if (chains.length === 0 || names === this.#reported) continue
+      this.#reported = names
+      this.gaps++
+      onGap?.()
+      this.#warnings.warn('topic records are missing from the backup; archiving them again', {
+        partitions: chains.length,
+      })
+    }
+  }
+
   /** Gives every changed partition a page in turn, so that a long backlog delays no other. Returns those that are complete. */
   async #archive(feed: RecordFeed, runs: RecordRuns): Promise<GroupIds> {
     const { clock, intervalMs, origin } = this.#options
@@ -214,7 +253,7 @@ export class RecordWriter {
     const due = online.filter((each) => changed.has(each.groupId) || !this.#continues(each))
     const queue = due.map((each) => ({
       ...each,
-      pages: feed.pages(each.groupId, runs.cursors.get(each.groupId), this.#closing),
+      pages: feed.pages(each.groupId, runs.resumeAt(each.groupId), this.#closing),
     }))
     const saved = new Set(online.map(({ groupId }) => groupId))
     const endMs = clock.nowMs() + intervalMs
@@ -261,7 +300,7 @@ export class RecordWriter {
   }
 
   #continues({ groupId, epoch, term }: FedPartition): boolean {
-    const cursor = this.#runs?.cursors.get(groupId)
+    const cursor = this.#runs?.resumeAt(groupId)
     return cursor?.epoch === epoch && cursor.term === term
   }
 

@@ -31,6 +31,7 @@ export interface Stretch {
   readonly run: RunId
   readonly afterIndex: number
   readonly last: Position
+  readonly lastSegment: SegmentId
   readonly segments: number
   /** The ends of the segments in which the cluster's clock stepped back. Normally empty. */
   readonly stepsBack: readonly Position[]
@@ -153,14 +154,20 @@ export class ArchiveReader {
     }
   }
 
-  /** Returns an intact segment of the run that holds the entry `index`, if there is one. */
-  async segmentAt(run: RunId, index: number): Promise<ArchiveSegment | undefined> {
+  /**
+   * Returns an intact segment of the run that holds the entry `index`, if there is one.
+   * @param likely is tried first, which saves a listing
+   */
+  async segmentAt(
+    run: RunId,
+    index: number,
+    likely?: SegmentId,
+  ): Promise<ArchiveSegment | undefined> {
     const failed = new Set<string>()
     for (;;) {
       // A segment that has gone missing may have been merged since the last listing.
-      const id = (await this.listRun(run)).segments.find(
-        (each) => holds(each, index) && !failed.has(segmentKey(each)),
-      )
+      const listed = likely && failed.size === 0 ? [likely] : (await this.listRun(run)).segments
+      const id = listed.find((each) => holds(each, index) && !failed.has(segmentKey(each)))
       if (id === undefined) return undefined
       const parts = await this.parts(id)
       if (Array.isArray(parts)) return parts.find(({ last }) => last.index >= index)
@@ -208,14 +215,28 @@ export function fewestSegments(segments: readonly SegmentId[], afterIndex: numbe
 
 export function stretchesOf(segments: readonly SegmentId[], startMs: number): Stretch[] {
   const stretches: Stretch[] = []
-  for (const { run, firstIndex, last } of segments) {
+  for (const lastSegment of segments) {
+    const { run, firstIndex, last } = lastSegment
     const open = stretches.at(-1)
     const step = last.timeMs < (open?.last.timeMs ?? startMs) ? [last] : []
     if (open === undefined || firstIndex > open.last.index + 1) {
-      stretches.push({ run, afterIndex: firstIndex - 1, last, segments: 1, stepsBack: step })
+      stretches.push({
+        run,
+        afterIndex: firstIndex - 1,
+        last,
+        lastSegment,
+        segments: 1,
+        stepsBack: step,
+      })
     } else if (last.index > open.last.index) {
       const stepsBack = step.length === 0 ? open.stepsBack : [...open.stepsBack, ...step]
-      stretches[stretches.length - 1] = { ...open, last, segments: open.segments + 1, stepsBack }
+      stretches[stretches.length - 1] = {
+        ...open,
+        last,
+        lastSegment,
+        segments: open.segments + 1,
+        stepsBack,
+      }
     }
   }
   return stretches

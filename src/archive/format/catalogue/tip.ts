@@ -1,11 +1,11 @@
 import type { Target } from '../../target/index.js'
-import type { BaseManifest } from '../files/manifests.js'
+import type { BaseManifest, RunManifest } from '../files/manifests.js'
 import type { RunId } from '../files/names.js'
 import type { Position } from '../files/position.js'
 import type { ArchivedEntry } from '../files/segment.js'
 import { describeTimeline, type Gap } from './catalogue.js'
 import { contentsOf, findHistories } from './histories.js'
-import { ArchiveReader } from './survey.js'
+import { ArchiveReader, type Listing } from './survey.js'
 
 /** Where a new writer can continue. */
 export interface Tip {
@@ -23,6 +23,11 @@ export interface Tip {
   readonly lastGap: Gap | undefined
   /** A gap that no base follows yet. */
   readonly openGap: Gap | undefined
+  /** The newest base. */
+  readonly base: BaseManifest | undefined
+  /** Those of the runs that were read, which include each writer's last. */
+  readonly manifests: readonly RunManifest[]
+  readonly listing: Listing
 }
 
 /** Finds the end of a timeline's longest history. Reads only the runs since the newest base. */
@@ -40,13 +45,16 @@ export async function findTip(
   const { periods, gaps } = describeTimeline(timeline, survey, contents, listing)
   const period = periods.at(-1)
   const openGap = period && gaps.find(({ after }) => after.index >= period.last.index)
+  const base = period?.bases.at(-1)
   const common = {
     isForked: forks.length > 0,
     first: contents.positions[0],
     lastGap: gaps.at(-1),
     openGap,
+    base,
+    manifests: survey.manifests,
+    listing,
   }
-  const base = period?.bases.at(-1)
   const stretch = contents.stretches.toSorted((a, b) => a.last.index - b.last.index).at(-1)
   const archived = stretch?.last.index ?? -1
   // A base can be ahead of the segments. Unless its writer began a new period, the entries in
@@ -66,7 +74,7 @@ export async function findTip(
     }
   }
   if (stretch === undefined) return undefined
-  const segment = await reader.segmentAt(stretch.run, archived)
+  const segment = await reader.segmentAt(stretch.run, archived, stretch.lastSegment)
   const entry = segment?.entries[archived - segment.after.index - 1]
   const hasBase = entry !== undefined && period !== undefined && period.last.index >= archived
   return { writer: stretch.run.writer, position: stretch.last, entry, hasBase, ...common }

@@ -62,6 +62,14 @@ export class RecordReader {
     }
   }
 
+  /** Like {@link read}, without the batches. */
+  async header(key: string): Promise<Contents | MetastoreError> {
+    const header = await this.read(key, headerBytes)
+    const found = hasCode(header, 'data-corrupt') ? await this.read(key) : header
+    if (found instanceof MetastoreError) return found
+    return { ...found, chunks: found.chunks.map((chunk) => ({ ...chunk, batches: [] })) }
+  }
+
   /** Yields the manifest's cursors, and then each chunk once, or why a file cannot be used. */
   async *chunks(
     run: RecordRunId,
@@ -110,12 +118,10 @@ export class RecordReader {
       const keys = [recordRunKey(run), ...segments.map(({ key }) => key)]
       const own = new Map<bigint, RecordChunk>()
       const [hasManifest] = await inParallel(keys, this.#signal, async (key) => {
-        const header = await this.read(key, headerBytes)
-        const found = hasCode(header, 'data-corrupt') ? await this.read(key) : header
+        const found = await this.header(key)
         if (found instanceof MetastoreError) return false
         for (const chunk of found.chunks) {
-          if (chunk.savedMs >= (own.get(chunk.groupId)?.savedMs ?? 0))
-            own.set(chunk.groupId, { ...chunk, batches: [] })
+          if (chunk.savedMs >= (own.get(chunk.groupId)?.savedMs ?? 0)) own.set(chunk.groupId, chunk)
         }
         return true
       })
