@@ -1,11 +1,8 @@
-import { replayArchive } from '../../../src/archive/replay/index.js'
-import { asArchive, generateBackupKey } from '../../../src/archive/target/index.js'
-import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { MemoryEngine } from '../../../src/store/engine/index.js'
-import { RangeRequest } from '../../../src/wire/index.js'
+import { asArchive, generateBackupKey, type Target } from '../../../src/archive/target/index.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { SimulatedDisk } from '../simulated-disk.js'
 import { readerOf, type SimulatedBucket, swapObjects } from '../world/bucket.js'
+import { type Restored, restoreFrom } from './backup-restore.js'
 
 export const keyFile = '/keys/backup.key'
 export const writtenRange = { key: Buffer.from('k'), rangeEnd: Buffer.from('l') }
@@ -22,19 +19,28 @@ const instantClock = {
 /** The cluster's archive, its faults, and what a restore from it would bring back. */
 export class Backup {
   access: 'working' | 'unreachable' | 'read-only' = 'working'
-  /** How often it was damaged or replaced with an old copy. */
+  /** How often it was damaged, lost files, or was replaced with another archive. */
   losses = 0
-  isDamaged = false
+  /** When a fault last changed it, even for a while. */
+  faultMs = -Infinity
+  /** Whether any {@link audit} has found entries missing from a timeline. */
+  hadGap = false
+  /** Whether a fault or retention has changed it since `--verify` was last judged. */
+  isUnverified = false
   /** The number of uploads and deletions. */
   changes = 0
   /** As of the last {@link audit}. */
-  held: string[] = []
+  restored: Restored = { keys: [], records: [], holes: [] }
   readonly everHeld = new Set<string>()
   readonly keys = [...keys]
   /** Passed to every member that starts from now on. */
   flags: string[] = []
   readonly #bucket: SimulatedBucket
   readonly #isEncrypted: boolean
+  /** The topic records that a restore would have loaded at any audit since the last loss. */
+  readonly #loaded = new Set<string>()
+  /** What each file held before it was damaged in place, by its damaged contents. */
+  readonly #intact = new WeakMap<Buffer, Buffer>()
   #copy = new Map<string, Buffer>()
   #hasChanged = false
 
@@ -43,10 +49,26 @@ export class Backup {
     this.#isEncrypted = isEncrypted
     bucket.isUnreachable = (host) => this.access === 'unreachable' || host.startsWith('offline')
     bucket.rejects = () => this.access === 'read-only'
-    bucket.onChange = () => {
+    bucket.onChange = (change, name) => {
       this.changes++
       this.#hasChanged = true
+      this.isUnverified ||= change === 'delete' && /\.(seg|db|records)$/.test(name)
     }
+  }
+
+  /** The keys that a restore would bring back, as of the last {@link audit}. */
+  get held(): readonly string[] {
+    return this.restored.keys
+  }
+
+  /** Oldest first. */
+  get names(): string[] {
+    return [...this.#bucket.objects.keys()]
+  }
+
+  /** The files that are damaged in place. */
+  get damaged(): string[] {
+    return this.names.filter((name) => this.#intact.has(this.#bucket.objects.get(name)))
   }
 
   giveKeys(disk: SimulatedDisk): void {
@@ -55,69 +77,69 @@ export class Backup {
     disk.restore('/keys', files.set(keyFile, Buffer.from(this.keys.join(''))))
   }
 
-  /** Whether any file has the bytes of this topic record. Undefined if that proves nothing. */
-  hasRecord(record: string): boolean | undefined {
-    if (this.#isEncrypted || this.losses > 0) return undefined
-    const bytes = Buffer.from([record.length, 0, 0, 0, ...Buffer.from(record)])
-    return [...this.#bucket.objects].some(
-      ([name, file]) => name.includes('records') && file.includes(bytes),
-    )
+  /** Whether a restore would have loaded this topic record at any {@link audit} since the last loss. */
+  hasRecord(record: string): boolean {
+    return this.#loaded.has(record)
   }
 
   save(): void {
     this.#copy = new Map(this.#bucket.objects)
   }
 
-  revert(): Promise<void> {
-    return this.#lose((objects) => {
-      objects.clear()
-      for (const [name, bytes] of this.#copy) objects.set(name, bytes)
-    })
+  async revert(): Promise<void> {
+    await this.replace(this.#copy)
   }
 
-  /** Returns what it held. */
+  /** Returns what it held. It counts as no loss, so the caller must put that back. */
   swap(objects: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
-    this.#hasChanged = true
+    this.#hasChanged = this.isUnverified = true
+    this.faultMs = this.#bucket.nowMs
     return swapObjects(this.#bucket, objects)
   }
 
-  damage(number: number): Promise<void> {
-    this.isDamaged = true
-    return this.#lose((objects) => {
-      const files = [...objects].filter(([name]) => /(\.seg|\.db|-offer)$/.test(name))
-      if (files.length === 0) return
-      const [name, bytes] = files[number % files.length]
-      objects.set(name, Buffer.from(bytes).fill(0xff, bytes.length >> 1))
-    })
+  /** Returns what it held. */
+  async replace(objects: ReadonlyMap<string, Buffer>): Promise<Map<string, Buffer>> {
+    await this.audit()
+    const before = this.swap(objects)
+    this.losses++
+    this.#loaded.clear()
+    await this.audit()
+    return before
+  }
+
+  async remove(names: readonly string[]): Promise<void> {
+    if (names.length === 0) return
+    await this.replace(new Map([...this.#bucket.objects].filter(([name]) => !names.includes(name))))
+  }
+
+  async damage(number: number): Promise<void> {
+    const objects = new Map(this.#bucket.objects)
+    const files = [...objects].filter(([name]) => /(\.seg|\.db|-offer)$/.test(name))
+    if (files.length === 0) return
+    const [name, bytes] = files[number % files.length]
+    const damaged = Buffer.from(bytes).fill(0xff, bytes.length >> 1)
+    this.#intact.set(damaged, this.#intact.get(bytes) ?? bytes)
+    await this.replace(objects.set(name, damaged))
   }
 
   /** Takes no simulated time. */
   async audit(): Promise<void> {
     if (!this.#hasChanged) return
     this.#hasChanged = false
-    this.held = await this.#restore().catch((error) =>
-      error instanceof MetastoreError ? [] : Promise.reject(error),
-    )
+    this.restored = await restoreFrom(this.reader(), writtenRange)
+    this.hadGap ||= this.restored.hasGap === true
     for (const key of this.held) this.everHeld.add(key)
+    for (const record of this.restored.records) this.#loaded.add(record)
   }
 
-  async #lose(change: (objects: Map<string, Buffer>) => void): Promise<void> {
-    await this.audit()
-    change(this.#bucket.objects)
-    this.losses++
-    this.#hasChanged = true
-    await this.audit()
-  }
-
-  async #restore(): Promise<string[]> {
+  /** @param mended are damaged files that it shows as they were */
+  reader(mended: readonly string[] = []): Target {
+    const objects = new Map(this.#bucket.objects)
+    for (const name of mended) objects.set(name, this.#intact.get(objects.get(name)))
     const random = seededRandom(1)
     const files = new SimulatedDisk(instantClock, random)
     this.giveKeys(files)
     const options = { files, random, keyFile: this.#isEncrypted ? keyFile : undefined }
-    const target = asArchive(readerOf(this.#bucket.objects), options)
-    const workspace = { engine: new MemoryEngine() }
-    const { state } = await replayArchive({ target, workspace, point: { kind: 'latest' } })
-    const { keyValues } = await state.range(RangeRequest.create(writtenRange))
-    return keyValues.map(({ key }) => String(key))
+    return asArchive(readerOf(objects), options)
   }
 }

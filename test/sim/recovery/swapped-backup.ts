@@ -1,8 +1,8 @@
-// Another archive takes the place of a healthy cluster's for a while. Each step ends with the real one back.
+// Another archive takes the place of the cluster's for a while. Each step ends with the real one back.
 
-import { archiveOf } from '../../../src/domain/problems/backups.js'
 import { swapObjects } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
+import { checkStatus } from './backup-rules.js'
 import { isHealthy } from './moved-backup.js'
 import type { Oracle } from './oracle.js'
 import type { Site } from './site.js'
@@ -24,6 +24,27 @@ export async function remount(stage: Stage, count: string): Promise<void> {
     if (!findings?.some(({ id }) => id === 'backup-missing'))
       oracle.report(14, 'a bare mount point passes for the backup', '')
   })
+}
+
+/** Starts every member on a bare mount point. For an even count, all have lost their disks. */
+export async function mountLate({ site, oracle }: Stage, count: string): Promise<void> {
+  const { backup, names } = site
+  const { ledger, records } = oracle
+  await site.stop(names)
+  for (const name of Number(count) % 2 === 0 ? names : []) {
+    site.machine(name).wipeDisk()
+    ledger.forget(name)
+    records.forget(name)
+  }
+  ledger.noteStops()
+  const recorded = ledger.eras.length
+  const real = await backup.replace(new Map())
+  for (const name of names) site.launch(name)
+  await site.settle()
+  await oracle.observe()
+  await site.wait(3000)
+  for (const era of ledger.eras.slice(recorded)) era.isErased = true
+  await backup.replace(real)
 }
 
 /** Recovers a cluster in a copy of the backup, which then replaces the original. */
@@ -67,19 +88,5 @@ async function whileSwapped(
   await site.wait(3000)
   site.backup.swap(real)
   await site.wait(noticeMs)
-  await checkAllClear(stage)
-}
-
-/** Rule 14: if the status says that the backup is up to date, that has every key and record. */
-async function checkAllClear({ site, oracle }: Stage): Promise<void> {
-  const observations = site.names.flatMap((name) => {
-    const details = site.machine(name).port?.services.statuses.own()
-    return details ? { member: { name }, status: details.status, details } : []
-  })
-  const summary = archiveOf(observations)
-  if (summary?.lagSeconds !== 0 || summary.revision === 0) return
-  await site.backup.audit()
-  const keys = oracle.groups[0]?.keys.filter((key) => !site.backup.held.includes(key)) ?? []
-  const lacked = [...keys, ...oracle.records.unarchived]
-  if (lacked.length > 0) oracle.report(14, 'a backup that is up to date lacks writes', `${lacked}`)
+  await checkStatus(stage)
 }

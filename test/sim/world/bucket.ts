@@ -37,6 +37,8 @@ export class SimulatedBucket {
   readonly objects = new Map<string, Buffer>()
   /** Every object ever stored, with its first contents. */
   readonly uploaded = new Map<string, Buffer>()
+  /** When each object was last stored. */
+  readonly storedMs = new Map<string, number>()
   /** The objects that were replaced with other contents. */
   readonly overwritten: string[] = []
   conditions = reliableBucket
@@ -62,6 +64,10 @@ export class SimulatedBucket {
   constructor(clock: Clock, random: Random) {
     this.#clock = clock
     this.#random = random
+  }
+
+  get nowMs(): number {
+    return this.#clock.nowMs()
   }
 
   /** Returns the target of a process. */
@@ -111,6 +117,7 @@ export class SimulatedBucket {
     if (!first.equals(contents) && name !== currentKey) this.overwritten.push(name)
     this.uploaded.set(name, first)
     this.objects.set(name, contents)
+    this.storedMs.set(name, this.nowMs)
     this.onChange('put', name)
   }
 

@@ -1,0 +1,43 @@
+/** The steps on which rule 14 found a fault. The seed decides only the timing. */
+export const backupRegressions = [
+  {
+    fault: 'a running writer misses that a record segment is gone',
+    seed: 1,
+    steps: '1 backup topics: wait, wait, backup-lose 13',
+  },
+  {
+    fault: 'a new writer misses that a record segment is gone',
+    seed: 1,
+    steps: '1 backup topics: wait, wait, backup-lose 13, kill a, start a',
+  },
+  {
+    fault: "a writer misses that a segment of its predecessor's records is gone",
+    seed: 1,
+    steps: '1 backup topics: wait, wait, kill a, start a, wait, backup-lose 13',
+  },
+  {
+    fault: 'a running writer misses that the .records files are gone',
+    seed: 1,
+    steps: '1 backup topics: retention 1, wait, backup-lose 7',
+  },
+  {
+    fault: 'a new writer misses that the .records files are gone',
+    seed: 1,
+    steps: '1 backup topics: retention 1, wait, backup-lose 7, kill a, start a',
+  },
+  {
+    fault: 'a writer keeps a damaged snapshot as its only base',
+    seed: 1,
+    steps: '1 backup: wait, backup-damage 0',
+  },
+  {
+    fault: '--verify passes without the first segments of a partition',
+    seed: 1,
+    steps: '1 backup topics: kill a, start a, wait, backup-lose 3, backup-lose 3',
+  },
+  {
+    fault: '--verify counts the records of a snapshot that no restore reads',
+    seed: 1,
+    steps: '1 backup topics: retention 1, wait, backup-lose 2, backup-lose 15',
+  },
+]
