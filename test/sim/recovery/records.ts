@@ -93,11 +93,11 @@ export class RecordOracle {
   /** Once the faults have stopped, every partition serves, and its records reach the backup. */
   async finish(groups: readonly Group[]): Promise<void> {
     const { site } = this
-    this.#current.clear()
     await this.observe(groups)
     for (let seconds = 0; site.has('backup') && this.unarchived.length > 0; seconds++) {
       if (seconds === 15) return this.report(11, 'records do not reach the backup', '')
       await site.wait(1000)
+      await site.backup.audit()
     }
   }
 
@@ -106,9 +106,9 @@ export class RecordOracle {
     return [...this.#current.values()].flat()
   }
 
-  /** Those of them that the backup provably lacks. */
+  /** Those of them that a restore would not load. */
   get unarchived(): string[] {
-    return this.served.filter((each) => this.site.backup.hasRecord(each) === false)
+    return this.served.filter((each) => !this.site.backup.restored.records.includes(each))
   }
 
   forget(name: string): void {
@@ -158,6 +158,7 @@ export class RecordOracle {
 
   /** Reads, consumes and extends every partition that serves. */
   async observe(groups: readonly Group[]): Promise<void> {
+    this.#current.clear()
     for (const group of groups) {
       const [name] = group.names
       for (const topic of await this.#describe(name)) {
