@@ -25,7 +25,7 @@ import {
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { HashRecorder } from './hash-recorder.js'
-import { baseCheckMs, IntegrityCheck, runCheckMs } from './integrity-check.js'
+import { baseCheckMs, IntegrityCheck, lossMessages, runCheckMs } from './integrity-check.js'
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
 import type { RecordCheck } from './record-check.js'
@@ -506,18 +506,10 @@ export class ArchiveWriter {
     if (verdict === 'intact' || verdict === 'diverged') return verdict === 'intact'
     this.#countGap()
     this.#archived = { index: 0, revision: 0 }
-    if (verdict === 'damaged') {
-      tenure.hasBase = false
-      logger.error('the newest snapshot of the continuous backup is damaged; taking another', {
-        location: target.locate(),
-      })
-      return true
-    }
-    onFileGone()
-    logger.error('files of the continuous backup have disappeared; was it deleted or unmounted?', {
-      location: target.locate(),
-    })
-    return false
+    if (verdict === 'damaged') tenure.hasBase = false
+    else onFileGone()
+    logger.error(lossMessages[verdict], { location: target.locate() })
+    return verdict === 'damaged'
   }
 
   /** Another writer may have begun the same timeline, with uploads that arrived too late to be seen. */

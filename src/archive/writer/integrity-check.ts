@@ -13,8 +13,12 @@ import type { Tenure } from './writer-state.js'
 export const runCheckMs = 5000
 export const baseCheckMs = 60_000
 
-/** `damaged` means the newest snapshot. */
-type Verdict = 'intact' | 'diverged' | 'gone' | 'damaged'
+export const lossMessages = {
+  gone: 'files of the continuous backup have disappeared; was it deleted or unmounted?',
+  damaged: 'the newest snapshot of the continuous backup is damaged; taking another',
+} as const
+
+type Verdict = 'intact' | 'diverged' | keyof typeof lossMessages
 
 export interface IntegrityCheckOptions {
   readonly target: Target

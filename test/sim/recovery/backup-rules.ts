@@ -8,10 +8,13 @@ import { dataDirectory } from '../world/machine.js'
 import { writtenRange } from './backup.js'
 import { type Restored, restoreFrom, verify } from './backup-restore.js'
 import type { Group } from './ledger.js'
+import type { Oracle } from './oracle.js'
 import type { Site } from './site.js'
-import type { Stage } from './step.js'
 
-type Scene = Pick<Stage, 'site' | 'oracle'>
+interface Scene {
+  readonly site: Site
+  readonly oracle: Oracle
+}
 
 const rule = 14
 /** A writer reads the current timeline and its newest file every 5 s, and may need two looks. */
@@ -115,9 +118,10 @@ async function findFalseAllClear(scene: Scene): Promise<string[]> {
     await backup.audit()
     const lacked = lackedBy(backup.restored, group, scene)
     if (lacked.length === 0) continue
-    // Members would have to read every segment again and again to notice. `--verify` has no such excuse.
-    const segments = backup.damaged.filter((name) => name.endsWith('.seg'))
-    const mended = segments.length > 0 && (await restoreFrom(backup.reader(segments), writtenRange))
+    // To notice damage inside a file, members would have to read the whole archive again and again.
+    // They read only the end of a snapshot. `--verify` has no such excuse.
+    const hidden = backup.damaged.filter((name) => !name.endsWith('.db') || backup.endsIntact(name))
+    const mended = hidden.length > 0 && (await restoreFrom(backup.reader(hidden), writtenRange))
     if (mended && lackedBy(mended, group, scene).length === 0) continue
     // A gap is in the past, and does not retract "up to date".
     const retracts = ({ id }: Problem) => id.startsWith('backup-') && id !== 'backup-gap'

@@ -26,6 +26,7 @@ export const backupSteps: Record<string, Step> = {
   'backup-up': step(2, [], ({ site }) => site.setBackupAccess('working'), 'backup'),
   'backup-old': step(1, [], revertBackup, 'backup'),
   'backup-damage': step(1, ['count'], ({ site }, at) => site.backup.damage(Number(at)), 'backup'),
+  'backup-rot': step(1, ['count'], ({ site }, at) => site.backup.rot(Number(at)), 'backup'),
   'backup-lose': step(4, ['count'], loseFile, 'backup'),
   'backup-expire': step(1, ['count'], expireFiles, 'backup'),
   'backup-wait': step(1, [], awaitBackup, 'backup'),

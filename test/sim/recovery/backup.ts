@@ -112,14 +112,22 @@ export class Backup {
     await this.replace(new Map([...this.#bucket.objects].filter(([name]) => !names.includes(name))))
   }
 
-  async damage(number: number): Promise<void> {
-    const objects = new Map(this.#bucket.objects)
-    const files = [...objects].filter(([name]) => /(\.seg|\.db|-offer)$/.test(name))
-    if (files.length === 0) return
-    const [name, bytes] = files[number % files.length]
-    const damaged = Buffer.from(bytes).fill(0xff, bytes.length >> 1)
-    this.#intact.set(damaged, this.#intact.get(bytes) ?? bytes)
-    await this.replace(objects.set(name, damaged))
+  /** Overwrites the second half of a file. */
+  damage(number: number): Promise<void> {
+    return this.#spoil(/(\.seg|\.db|-offer)$/, number, (bytes) =>
+      bytes.fill(0xff, bytes.length >> 1),
+    )
+  }
+
+  /** Changes one byte in the middle of a file. */
+  rot(number: number): Promise<void> {
+    return this.#spoil(/\.(seg|db|records)$/, number, (bytes) => bytes[bytes.length >> 1]++)
+  }
+
+  /** Whether a damaged file has kept its last 32 bytes. */
+  endsIntact(name: string): boolean {
+    const bytes = this.#bucket.objects.get(name)
+    return bytes.subarray(-32).equals(this.#intact.get(bytes).subarray(-32))
   }
 
   /** Takes no simulated time. */
@@ -141,5 +149,16 @@ export class Backup {
     this.giveKeys(files)
     const options = { files, random, keyFile: this.#isEncrypted ? keyFile : undefined }
     return asArchive(readerOf(objects), options)
+  }
+
+  async #spoil(kind: RegExp, number: number, change: (bytes: Buffer) => unknown): Promise<void> {
+    const objects = new Map(this.#bucket.objects)
+    const files = [...objects].filter(([name]) => kind.test(name))
+    if (files.length === 0) return
+    const [name, bytes] = files[number % files.length]
+    const damaged = Buffer.from(bytes)
+    change(damaged)
+    this.#intact.set(damaged, this.#intact.get(bytes) ?? bytes)
+    await this.replace(objects.set(name, damaged))
   }
 }
