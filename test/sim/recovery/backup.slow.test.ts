@@ -8,6 +8,7 @@ test.for([
   '3 backup topics: wait, backup-expire 5',
   '1 backup: wait, wait, backup-lose 10, backup-wait',
   '1 backup: wait, wait, backup-damage 2',
+  '1 backup: wait, backup-rot 0',
   '1 backup topics: retention 2, blackout, wipe a, recover a backup',
 ])('the rules hold for %s', async (steps) => {
   expect((await runRecoverySeed(1, { steps })).failure).toBeUndefined()
