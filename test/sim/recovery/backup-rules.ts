@@ -32,7 +32,7 @@ export async function checkBackup(scene: Scene, limitMs = graceMs): Promise<void
   const { site } = scene
   if (!site.has('backup')) return
   if (site.backup.isUnverified) await checkVerify(scene)
-  if (site.nowMs >= noticedByMs(site)) await checkStatus(scene, limitMs)
+  if (!mayMissFault(site)) await checkStatus(scene, limitMs)
 }
 
 /** Makes no allowance for recent faults. */
@@ -99,6 +99,11 @@ async function removeDamaged({ backup, note }: Site): Promise<void> {
   const named = backup.damaged.filter((name) => problems.some((each) => each.includes(name)))
   if (named.length > 0) note(`  the operator removes ${named}`)
   await backup.remove(named)
+}
+
+/** Whether the bucket's last fault is too recent for the status to show it. */
+export function mayMissFault(site: Site): boolean {
+  return site.nowMs < noticedByMs(site)
 }
 
 /** When the writer must have noticed the last fault. Each start begins its checks again. */
