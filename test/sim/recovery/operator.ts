@@ -1,7 +1,7 @@
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
 import { peerUrlOf } from '../world/machine.js'
-import { isBackedUp, isLasting, repairBackup } from './backup-rules.js'
+import { isBackedUp, isLasting, mayMissFault, repairBackup } from './backup-rules.js'
 import type { Oracle } from './oracle.js'
 import type { CommandResult, Site } from './site.js'
 
@@ -148,7 +148,7 @@ export class Operator {
       const findings = (await site.findings('a'))?.filter((each) => !isLasting(site, each))
       if (findings === undefined) return 'the status fails'
       if (findings.length === 0 && (await isBackedUp({ site, oracle }))) return undefined
-      hasPassed ||= findings.length === 0 && !oracle.ledger.mayMissFork
+      hasPassed ||= findings.length === 0 && !oracle.ledger.mayMissFork && !mayMissFault(site)
       const obstacle =
         findings.map(({ id, detail }) => `${id} (${detail})`).join(', ') ||
         'the status passes, but the backup lacks writes'
