@@ -93,6 +93,7 @@ export class RecordOracle {
   /** Once the faults have stopped, every partition serves, and its records reach the backup. */
   async finish(groups: readonly Group[]): Promise<void> {
     const { site } = this
+    this.#current.clear()
     await this.observe(groups)
     for (let seconds = 0; site.has('backup') && this.unarchived.length > 0; seconds++) {
       if (seconds === 15) return this.report(11, 'records do not reach the backup', '')
