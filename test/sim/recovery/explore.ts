@@ -16,7 +16,8 @@ export function runRecoverySeed(seed: number, options: ExploreOptions = {}) {
 async function play(seed: number, scenario: Scenario, note = (_: string) => {}) {
   const site = new Site(scenario, seed, (line) => note(`${(site.nowMs / 1000).toFixed(1)} ${line}`))
   const oracle = new Oracle(site)
-  const stage = { site, oracle, operator: new Operator(site, oracle), images: new Map() }
+  const operator = new Operator(site, oracle)
+  const stage = { site, oracle, operator, images: new Map(), snapshots: [] }
   // Simulated time would not wait for Web Crypto's threads. Without it, age uses JavaScript.
   const { importKey } = crypto.subtle
   crypto.subtle.importKey = () => Promise.reject(new DOMException('simulated', 'NotSupportedError'))
@@ -45,8 +46,15 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
   for (const step of ['save', ...scenario.steps]) {
     site.note(step)
     if (site.has('topics')) await site.backup.audit()
-    const [name, ...operands] = step.split(' ')
-    await steps[name].run(stage, ...operands)
+    const [name, ...given] = step.split(' ')
+    const { takes, run } = steps[name]
+    // A step passes over the machines that are not members at the time.
+    const operands = given.map((operand, at) =>
+      ['one', 'some'].includes(takes[at])
+        ? [...operand].filter((each) => site.names.includes(each)).join('')
+        : operand,
+    )
+    if (!operands.includes('')) await run(stage, ...operands)
     oracle.ledger.noteStops()
     await site.settle()
     await oracle.observe()

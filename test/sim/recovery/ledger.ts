@@ -3,10 +3,12 @@
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import type { CommandResult, Site } from './site.js'
 
-/** The life of one cluster, from a start on empty disks or a recovery. */
+/** The life of one cluster, from a start on empty disks, a recovery or one of etcd's procedures. */
 export interface Era {
   readonly beganMs: number
-  /** Undefined if empty members began it without an operator. */
+  /** Set if the operator began it with one of etcd's procedures. */
+  readonly procedure?: 'force' | 'restore'
+  /** Set if the operator began it with `recover`. */
   readonly recovery?: {
     /** When its first member's process started. */
     readonly launchedMs: number
@@ -32,6 +34,8 @@ export interface Write {
   readonly revision: number
   readonly atMs: number
   readonly era: Era
+  /** How many voters the cluster was meant to have by then. */
+  readonly size: number
 }
 
 export interface DiskRecord {
@@ -85,6 +89,8 @@ export class Ledger {
   readonly lastServed = new Map<string, readonly string[]>()
   /** The writes that a voter had served before it returned on an older disk. */
   readonly retracted = new Set<string>()
+  /** The members that the operator is adding, and that have yet to vote. */
+  readonly newcomers = new Set<string>()
   /** When a prepared member was last running, and so may have begun a recovery. */
   recoveringMs = -1
   /** When a booted copy of a disk last ran. */
@@ -102,6 +108,23 @@ export class Ledger {
 
   forget(name: string): void {
     this.disks.set(name, { keys: [] })
+  }
+
+  begin(procedure: Era['procedure']): Era {
+    const { nowMs, backup } = this.#site
+    this.eras.push({ beganMs: nowMs, procedure, isErased: backup.access !== 'working' })
+    return this.eras.at(-1)
+  }
+
+  get size(): number {
+    return this.#site.names.filter((name) => !this.newcomers.has(name)).length
+  }
+
+  /** How many voters a recovered cluster must wait for. Its source may predate a change of members. */
+  sizeOf({ keys, era }: Group): number {
+    const writes = [...this.writes]
+    const last = writes.findLastIndex(([key, write]) => write.era !== era && keys.includes(key))
+    return Math.min(this.size, ...writes.slice(Math.max(last, 0)).map(([, { size }]) => size))
   }
 
   /** Whether a booted copy may have forked the archive too recently for the status to show it. */

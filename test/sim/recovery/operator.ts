@@ -1,9 +1,11 @@
+import { decodeAncestry } from '../../../src/archive/format/index.js'
+import { absentMembers } from '../../../src/extras/recovery/ancestry/awaited.js'
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
 import { peerUrlOf } from '../world/machine.js'
 import { isBackedUp, isLasting, mayMissFault, repairBackup } from './backup-rules.js'
 import type { Oracle } from './oracle.js'
-import type { CommandResult, Site } from './site.js'
+import { type CommandResult, machineNames, type Site } from './site.js'
 
 const maxRounds = 6
 
@@ -62,7 +64,7 @@ export class Operator {
           site.adviceOf(name),
         )
         if (url && oracle.serving.length > 0) {
-          await this.#add(name, url[1])
+          await this.add(name, url[1])
           continue
         }
         const movedId = /first run as root: etcdctl member update (\w+) --peer-urls/.exec(
@@ -123,8 +125,19 @@ export class Operator {
     await this.#follow(there ?? name, requestIn(line), depth + 1)
   }
 
+  /** Adds the first machine that is not a member, on an empty disk. */
+  async grow(): Promise<void> {
+    const { site, oracle } = this
+    const name = machineNames.find((each) => !site.names.includes(each))
+    if (!name || oracle.groups.length !== 1 || !site.reaches(name, oracle.serving[0])) return
+    site.enlist(name)
+    oracle.wipe(name)
+    oracle.ledger.newcomers.add(name)
+    await this.add(name)
+  }
+
   /** Runs `member add`, and then the steps that it prints. */
-  async #add(name: string, peerUrl: string): Promise<void> {
+  async add(name: string, peerUrl = peerUrlOf(this.site.machine(name).name)): Promise<void> {
     const { site, oracle } = this
     const cluster = site.store(oracle.serving[0])?.cluster
     const adding = cluster?.addMember({ peerUrls: [peerUrl], isLearner: true })
@@ -136,6 +149,26 @@ export class Operator {
     if (!site.has('auto')) await site.attempt(cluster.promoteMember({ id }), 10_000)
   }
 
+  /** Runs `member remove` on the member `via`, also for one that a recovery awaits. Returns whether it is gone. */
+  async remove(name: string, via: string): Promise<boolean> {
+    const { site } = this
+    const find = async () => {
+      const members = await site.attempt(site.store(via)?.members({ linearizable: true }), 5000)
+      return members && [...members, ...this.#awaited(via)].filter((each) => each.name === name)
+    }
+    const [member] = (await find()) ?? []
+    if (member === undefined) return false
+    await site.attempt(site.store(via)?.cluster.removeMember({ id: member.id }), 30_000)
+    const isGone = (await find())?.length === 0
+    site.note(`  member remove ${name}: ${isGone ? 'removed' : 'fails'}`)
+    return isGone
+  }
+
+  #awaited(via: string) {
+    const fork = decodeAncestry(this.site.store(via)?.recorded.ancestry)?.at(-1)
+    return fork ? absentMembers(fork) : []
+  }
+
   /** Returns what is still wrong, after applying its remedy. */
   async #checkStatus(): Promise<string | undefined> {
     const { site, oracle } = this
@@ -143,9 +176,10 @@ export class Operator {
     if (rival) return this.#keep(group.names).then(() => 'there are separate clusters')
     const absent = site.names.filter((name) => !oracle.serving.includes(name))
     if (absent.length > 0) return `${absent} do not serve: ${site.adviceOf(absent[0])}`
+    const [first] = site.names
     let hasPassed = false
     for (let waitMs = 1200; ; waitMs *= 2) {
-      const findings = (await site.findings('a'))?.filter((each) => !isLasting(site, each))
+      const findings = (await site.findings(first))?.filter((each) => !isLasting(site, each))
       if (findings === undefined) return 'the status fails'
       if (findings.length === 0 && (await isBackedUp({ site, oracle }))) return undefined
       hasPassed ||= findings.length === 0 && !oracle.ledger.mayMissFork && !mayMissFault(site)
@@ -157,15 +191,20 @@ export class Operator {
         oracle.report(5, 'the status passes, and then asks for another recovery', obstacle)
       if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
       if (findings.some(({ id }) => id === 'recovery-disabled-auth'))
-        await site.attempt(enableAuth(site.store('a'), { users: {} }), 10_000)
+        await site.attempt(enableAuth(site.store(first), { users: {} }), 10_000)
       if (waitMs > 4000) await repairBackup({ site, oracle }, findings)
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))
         return site.stop(site.names).then(() => obstacle)
       if (waitMs > 4000 && findings.some(({ id }) => id === 'member-unreachable'))
         await this.#removeLeftovers()
+      if (site.names.length === 2 && findings.some(({ id }) => id === 'no-fault-tolerance'))
+        return this.grow().then(() => obstacle)
+      if (findings.some(({ id }) => id === 'recovery-incomplete'))
+        for (const { name } of this.#awaited(first))
+          if (!site.names.includes(name)) await this.remove(name, first)
       if (waitMs > 4000 && findings.some(({ id }) => id === 'partitions-lost'))
-        await oracle.records.acceptLosses('a')
+        await oracle.records.acceptLosses(first)
       if (waitMs > 32_000) return obstacle
       await site.wait(waitMs)
     }
@@ -175,7 +214,7 @@ export class Operator {
   async #removeLeftovers(): Promise<void> {
     const { site } = this
     const ids = site.names.map((name) => site.store(name)?.getRaftStatus().nodeId)
-    const store = site.store('a')
+    const store = site.store(site.names[0])
     if (store === undefined || ids.includes(undefined)) return
     for (const { id } of (await site.attempt(store.members(), 10_000)) ?? []) {
       if (!ids.includes(id)) await site.attempt(store.cluster.removeMember({ id }), 10_000)

@@ -37,6 +37,30 @@ export class Oracle {
     this.#site.note(`  VIOLATION of ${title}: ${detail}`)
   }
 
+  /** Gives a member an empty disk. */
+  wipe(name: string): void {
+    this.#site.machine(name).wipeDisk()
+    this.ledger.forget(name)
+    this.records.forget(name)
+  }
+
+  /** The records of the intact partitions that have at least this many replicas. */
+  async replicatedRecords(replicas: number): Promise<string[]> {
+    return this.#site.has('topics') ? this.records.replicated(this.groups, replicas) : []
+  }
+
+  /** Reports a violation of rule 11 unless the partitions soon serve these records. */
+  async requireRecords(records: readonly string[], kind: string): Promise<void> {
+    let missing = records
+    for (let round = 0; missing.length > 0; round++) {
+      if (round === 10) return this.report(11, kind, `${missing}`)
+      await this.#site.wait(1000)
+      await this.observe()
+      const served = await this.records.reread(this.groups)
+      missing = missing.filter((record) => !served.includes(record))
+    }
+  }
+
   async checkRun(name: string, request: RecoveryRequest, result: CommandResult): Promise<void> {
     for (const rule of rules)
       await rule.afterRun?.(this.#evidence(rule.number), { name, request, ...result })
@@ -59,7 +83,9 @@ export class Oracle {
         for (const name of names) {
           const id = site.store(name)?.getRaftStatus().nodeId
           this.ledger.lastServed.set(name, keys)
-          this.ledger.disks.set(name, { keys, era, id, voters: await site.voters(name) })
+          const voters = await site.voters(name)
+          this.ledger.disks.set(name, { keys, era, id, voters })
+          if (voters.includes(id)) this.ledger.newcomers.delete(name)
         }
       }
       if (!isSuspect) break
@@ -74,7 +100,7 @@ export class Oracle {
 
   async #probe(): Promise<Group[]> {
     const site = this.#site
-    const { writes, disks, eras } = this.ledger
+    const { writes, disks, eras, size } = this.ledger
     if (site.names.some((name) => disks.get(name).prepared && site.machine(name).process))
       this.ledger.recoveringMs = site.nowMs
     const led = site.names.filter((name) => site.hasLeader(name))
@@ -112,7 +138,8 @@ export class Oracle {
       const isNew = era.ancestors === undefined
       era.ancestors ??= sources
       const written = names.map((each) => puts.get(each))
-      for (const { key, revision } of written) writes.set(key, { revision, era, atMs: site.nowMs })
+      for (const { key, revision } of written)
+        writes.set(key, { revision, era, atMs: site.nowMs, size })
       groups.push({ names, keys, era, isNew, written: written.map(({ key }) => key) })
       const list = written.map(({ key, revision }) => `${key}@${revision}`)
       site.note(`    ${names} serve ${keys.length} keys in era ${eras.indexOf(era)}: ${list}`)

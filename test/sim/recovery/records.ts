@@ -93,13 +93,35 @@ export class RecordOracle {
   /** Once the faults have stopped, every partition serves, and its records reach the backup. */
   async finish(groups: readonly Group[]): Promise<void> {
     const { site } = this
-    this.#current.clear()
-    await this.observe(groups)
+    await this.reread(groups)
     for (let seconds = 0; site.has('backup') && this.unarchived.length > 0; seconds++) {
       if (seconds === 15) return this.report(11, 'records do not reach the backup', '')
       await site.wait(1000)
       await site.backup.audit()
     }
+  }
+
+  /** Returns the records that the partitions serve now. */
+  async reread(groups: readonly Group[]): Promise<string[]> {
+    this.#current.clear()
+    await this.observe(groups)
+    return this.served
+  }
+
+  async replicated(groups: readonly Group[], least: number): Promise<string[]> {
+    await this.reread(groups)
+    return (await this.#describe(groups[0].names[0])).flatMap(({ name, partitions }) =>
+      partitions.flatMap(({ partition, replicas, impaired }) =>
+        replicas.length >= least && impaired.length === 0
+          ? (this.#current.get(`${name}/${partition}`) ?? [])
+          : [],
+      ),
+    )
+  }
+
+  /** The operator has chosen a procedure that does not read the backup. */
+  passOverBackup(): void {
+    for (const record of this.appends.keys()) this.#unsaved.add(record)
   }
 
   /** The records that the partitions served last. */

@@ -28,6 +28,7 @@ interface Rule {
 /** The operator checks the rest of rule 6. */
 export const rules: readonly Rule[] = [
   { number: 1, afterStep: keepsWrites },
+  { number: 1, afterStep: keepsAcknowledged },
   { number: 2, afterRun: keepsLocalData },
   { number: 3, afterStep: stopsReplaced },
   { number: 3, afterStep: servesUnlessReplaced },
@@ -51,6 +52,23 @@ function keepsWrites({ ledger, groups, report }: Evidence): void {
       const lost = ledger.dropped(keys, group)
       if (lost.length > 0) report('a recovery ignores a copy', `${place} had ${lost}`)
     }
+  }
+}
+
+/** Raft's own promise, which holds until a voter returns on an old disk. */
+function keepsAcknowledged({ site, ledger, groups, report }: Evidence): void {
+  if (ledger.retracted.size > 0) return
+  for (const { era, keys, names } of groups) {
+    const lost = [...ledger.writes].flatMap(([key, write]) =>
+      write.era === era && !keys.includes(key) ? key : [],
+    )
+    if (lost.length > 0) report('a cluster loses acknowledged writes', `${names} lack ${lost}`)
+  }
+  // Either writes are lost after all, or a member has taken another cluster for its own.
+  for (const name of site.names) {
+    const findings = site.machine(name).port?.services.statuses.own().problems.findings
+    if (findings?.some(({ id }) => id === 'writes-lost'))
+      report('a member finds that its leader lacks committed writes', name)
   }
 }
 
@@ -91,7 +109,7 @@ function servesUnlessReplaced({ site, ledger, groups }: Evidence, suspect: Repor
   const lastWriteMs = [...ledger.writes.values()].at(-1)?.atMs
   if (groups.length > 0 || ledger.recoveringMs >= lastWriteMs) return
   // Empty members that began a cluster of their own may be stopped by those with data.
-  if (ledger.eras.length > 1 && !latest.recovery) return
+  if (ledger.eras.length > 1 && !latest.recovery && !latest.procedure) return
   const intact = [...ledger.disks].filter(([name, { era, isOld, prepared, id, voters }]) => {
     const { process, failure, disk } = site.machine(name)
     const isSound = !isOld && !prepared && !site.hasMoved(name) && disk.capacityBytes === Infinity
@@ -107,13 +125,14 @@ function servesUnlessReplaced({ site, ledger, groups }: Evidence, suspect: Repor
 
 async function raisesRevision({ site, ledger, groups, report }: Evidence): Promise<void> {
   for (const { era, written, keys, names, isNew } of groups) {
-    if (!era.recovery) continue
+    if (!era.recovery && era.procedure !== 'restore') continue
+    const traceless = era.recovery?.traceless ?? ledger.eras.filter(({ isErased }) => isErased)
     const revisions = written.map((key) => ledger.writes.get(key).revision)
     const absent = [...ledger.writes].filter(
       ([key, write]) =>
         write.era !== era &&
         !keys.includes(key) &&
-        !era.recovery.traceless.includes(write.era) &&
+        !traceless.includes(write.era) &&
         !ledger.areSimultaneous(era, write.era),
     )
     for (const [key, { revision }] of absent)
@@ -128,7 +147,7 @@ async function raisesRevision({ site, ledger, groups, report }: Evidence): Promi
     )
     const wentBack = kept.some((each) => each.era === lost.era && each.atMs > lost.atMs)
     // The write that reused it may be one of topic metadata.
-    if (wentBack && era.recovery.sourceRevision >= lost.revision) continue
+    if (wentBack && era.recovery?.sourceRevision >= lost.revision) continue
     if (kept.some(({ revision }) => revision >= lost.revision)) continue
     let isCanceled = false
     const stream = site.store(names[0])?.watch({
@@ -145,9 +164,10 @@ async function raisesRevision({ site, ledger, groups, report }: Evidence): Promi
   }
 }
 
-async function reportsIncomplete({ site, groups, report }: Evidence): Promise<void> {
-  for (const { era, names } of groups) {
-    const isShort = async () => (await site.voters(names[0])).length < site.names.length
+async function reportsIncomplete({ site, ledger, groups, report }: Evidence): Promise<void> {
+  for (const group of groups) {
+    const { era, names } = group
+    const isShort = async () => (await site.voters(names[0])).length < ledger.sizeOf(group)
     if (
       era.recovery &&
       (await isShort()) &&

@@ -2,7 +2,7 @@
 
 import { seededRandom } from '../../support/seeded-random.js'
 import { parseWith } from '../run/exploration.js'
-import { type Feature, features, namesOf, type Setup } from './site.js'
+import { type Feature, features, machineNames, type Setup } from './site.js'
 import { steps } from './steps.js'
 
 export interface Scenario extends Setup {
@@ -20,7 +20,8 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (below(3) === 0) chosen.push('wal')
   if (seed % 4 === 0) chosen.push('users')
   if (seed % 3 === 0) chosen.push('topics')
-  const names = namesOf(size)
+  // The members that are left if every `grow` and `shrink` succeeds.
+  let names = machineNames.slice(0, size)
   const one = () => pick(names)
   const some = () => names.filter(() => below(2) === 0).join('') || one()
   const named = chosen.includes('backup') ? ['backup', 'to'] : []
@@ -29,8 +30,13 @@ export function drawScenario(seed: number, members?: number): Scenario {
   const pool = Object.entries(steps).flatMap(([name, { weight, needs }]) =>
     needs && !chosen.includes(needs) ? [] : Array<string>(weight).fill(name),
   )
-  const draw = (name: string) =>
-    [name, ...steps[name].takes.map((kind) => operands[kind]())].join(' ')
+  const draw = (name: string) => {
+    const given = steps[name].takes.map((kind) => operands[kind]())
+    const added = name === 'grow' && machineNames.find((each) => !names.includes(each))
+    if (added) names = [...names, added].sort()
+    if (name === 'shrink' && names.length > 1) names = names.filter((each) => each !== given[0])
+    return [name, ...given].join(' ')
+  }
   const any = (count: number) => Array.from({ length: count }, () => draw(pick(pool)))
   // Most steps are harmless while a quorum runs, and every source is right while all are equal.
   const incident = () => [
@@ -42,14 +48,16 @@ export function drawScenario(seed: number, members?: number): Scenario {
     ...any(1 + below(4)),
   ]
   const drawn = [...any(below(3)), ...incident(), ...(below(3) === 0 ? incident() : [])]
+  if (drawn.includes('restore-file'))
+    drawn.splice(below(1 + drawn.indexOf('restore-file')), 0, 'snapshot')
   return { size, features: chosen, steps: drawn }
 }
 
 export function parseScenario(text: string): Scenario {
-  const patterns = (size: number) => {
-    const machine = `[${namesOf(size).join('')}]`
+  const patterns = () => {
+    const machine = `[${machineNames.join('')}]`
     const source = '(any|local|cluster|backup|to)'
     return { one: machine, some: `${machine}+`, source, count: '\\d+' }
   }
-  return parseWith({ maxSize: 5, features, steps, patterns }, text)
+  return parseWith({ maxSize: machineNames.length, features, steps, patterns }, text)
 }

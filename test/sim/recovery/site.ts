@@ -32,13 +32,14 @@ export type CommandResult = Partial<Recovery> & { readonly error?: Error }
 /** Preallocating and scanning WAL segments of the usual size would dominate the run time. */
 const tuning = { storage: { segmentBytes: 32 * 1024 } }
 
-export const namesOf = (size: number): string[] => [...'abcde'].slice(0, size)
+export const machineNames = [...'abcde']
 
 /** The machines of one cluster, by member name. Time must pass through its methods. */
 export class Site {
   readonly cluster: SimulatedCluster
   readonly backup: Backup
-  readonly names: readonly string[]
+  /** The members, as the operator knows them. */
+  names: readonly string[]
   /** When the network or the access to the backup last changed. */
   changedMs = 0
   /** Where the members archive from their next start on. */
@@ -51,6 +52,8 @@ export class Site {
   readonly #partitions = new WeakMap<object, PartitionGroups>()
   readonly #hosts = new Map<string, string>()
   readonly #ports = new Map<string, unknown>()
+  /** The machines that were set up for an existing cluster. */
+  readonly #enlisted = new Set<string>()
   #cutOff: readonly string[] = []
   #added = 0
 
@@ -59,7 +62,7 @@ export class Site {
     seed: number,
     readonly note: (line: string) => void,
   ) {
-    this.names = namesOf(setup.size)
+    this.names = machineNames.slice(0, setup.size)
     this.cluster = new SimulatedCluster({ names: this.names, seed })
     this.backup = new Backup(this.cluster.bucket, this.has('keys'))
   }
@@ -111,6 +114,7 @@ export class Site {
     const members = this.names.map((each) => `${each}=${peerUrlOf(this.machine(each).name)}`)
     const flags = [...clusterFlags(this.machine(name).name, this.names), ...this.commonFlags]
     flags.push(`--name=${name}`, `--initial-cluster=${members}`)
+    if (this.#enlisted.has(name)) flags.push('--initial-cluster-state=existing')
     if (this.has('auto')) flags.push('--auto-replace', '--auto-promote')
     if (!this.has('backup')) return flags
     if (this.has('auto')) flags.push('--restore-if-empty')
@@ -143,6 +147,18 @@ export class Site {
 
   async stop(names: Iterable<string>): Promise<void> {
     for (const name of names) await this.complete(this.machine(name).stop())
+  }
+
+  /** Sets up a machine for a new member. The others get the new list at their next start. */
+  enlist(name: string): void {
+    this.names = [...this.names, name].sort()
+    this.#enlisted.add(name)
+    this.machine(name)
+    this.partition(this.#cutOff)
+  }
+
+  retire(name: string): void {
+    this.names = this.names.filter((each) => each !== name)
   }
 
   /** Moves the member's disk to a machine with another address. */

@@ -10,6 +10,8 @@ export interface Stage {
   readonly operator: Operator
   /** What `save` has copied, for `old-disk`. */
   readonly images: Map<string, { disk: MachineDisk; record: DiskRecord }>
+  /** What `snapshot` has saved, for `restore-file`. */
+  readonly snapshots: { bytes: Buffer; keys: readonly string[] }[]
 }
 
 export interface Step {

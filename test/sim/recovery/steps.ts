@@ -5,6 +5,7 @@ import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
 import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'
 import { backupSteps } from './backup-steps.js'
+import { procedures } from './procedures.js'
 import type { Site } from './site.js'
 import { type Stage, type Step, step } from './step.js'
 
@@ -25,12 +26,8 @@ export const steps: Record<string, Step> = {
     for (const name of names) site.move(name)
   }),
 
-  wipe: step(4, ['some'], ({ site, oracle }, names) => {
-    for (const name of names) {
-      site.machine(name).wipeDisk()
-      oracle.ledger.forget(name)
-      oracle.records.forget(name)
-    }
+  wipe: step(4, ['some'], ({ oracle }, names) => {
+    for (const name of names) oracle.wipe(name)
   }),
   save: step(1, [], ({ site, oracle, images }) => {
     site.backup.save()
@@ -43,6 +40,7 @@ export const steps: Record<string, Step> = {
       })
   }),
   'old-disk': step(2, ['one'], ({ site, oracle, images }, name) => {
+    if (!images.has(name)) return
     const { disk, record } = images.get(name)
     site.machine(name).kill()
     site.machine(name).disk = site.cluster.copyOf(disk)
@@ -65,6 +63,7 @@ export const steps: Record<string, Step> = {
   }),
 
   ...backupSteps,
+  ...procedures,
 
   reassign: step(
     5,
