@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { kubernetesObjects } from '../cluster/deploy/containers.js'
 import { block } from '../guest/manual.js'
-import { chartFlags } from '../sim/drill/settings.js'
+import { chartFlags } from '../sim/scenarios/chart-flags.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
@@ -60,7 +60,7 @@ test('a release name that no Service can have is rejected', async () => {
   expect(output).toContain('invalid release name "prod.db"')
 })
 
-test("the simulator's drill uses the chart's flags", async () => {
+test("the simulator's scenarios use the chart's flags", async () => {
   const objects = await render({ replicas: 1, backup: { url: bucketUrl } })
   const [{ args }] = ofKind(objects, 'StatefulSet').spec.template.spec.containers
   const domain = 'metastore-members.apps.svc'

@@ -12,7 +12,7 @@ const crashing = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURICompo
 const commandsIn = (output: string) => [...new Set(output.match(/npm run sim .*/g))]
 const traceIn = (output: string) => output.slice(0, output.search(/^\d+ seeds, /m))
 
-test.for(['--members 1', '--drill'])(
+test.for(['--members 1', '--recovery'])(
   'with %s, a crash prints a command that repeats the run of its seed',
   { timeout: 900_000 },
   (flags) => {
@@ -29,7 +29,7 @@ test.for(['--members 1', '--drill'])(
   },
 )
 
-test.for(['--ageing --seed 7', '--seed 7 --twice', "--volumes --seed 7 --plant='a'\\''s b'"])(
+test.for(['--ageing --seed 7', '--seed 7 --twice', "--recovery --seed 7 --steps '1: kill a'"])(
   'the printed command keeps %s',
   (flags) => {
     const command = `npm run sim -- ${flags}`

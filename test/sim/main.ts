@@ -25,14 +25,11 @@ Runs are deterministic: the same seed gives the same run.
   --steps TEXT  with either, run these steps, such as '3 backup: blackout, recover a local'
   --topics      append to a topic instead, during moves, crashes, full disks and file damage;
                 takes only --seeds, --seed, --twice, --trace and --plant
-  --volumes     lose any number of volumes instead, and start the members in any order;
-                takes --plant
-  --drill       run two maintenance procedures and then lose volumes instead
   --ageing      run for a scaled year on small disks and memory, without an operator, instead
   --topic-changes
                 create, fill, move and delete many topics instead; has no trace
 
-The last four ignore --members and --twice.
+The last two ignore --members and --twice.
 Failures go to stdout, each with the command that repeats it, and progress to stderr. The exit code is 1 if any seed fails.
 `
 
@@ -48,8 +45,6 @@ const { values } = parseArgs({
     planted: { type: 'boolean', default: false },
     plant: { type: 'string' },
     topics: { type: 'boolean', default: false },
-    volumes: { type: 'boolean', default: false },
-    drill: { type: 'boolean', default: false },
     recovery: { type: 'boolean', default: false },
     rollout: { type: 'boolean', default: false },
     shrink: { type: 'boolean', default: false },
@@ -72,10 +67,10 @@ else await findPlantedBugs()
 
 async function simulate(): Promise<void> {
   const { first, count } = wantedSeeds()
-  const { twice, trace, plant, steps, shrink } = values
+  const { twice, trace, steps, shrink } = values
   const members = values.members === undefined ? undefined : wholeNumber('members', values.members)
   const minutes = values.minutes === undefined ? Infinity : wholeNumber('minutes', values.minutes)
-  const simulation = { mode, members, twice, trace, plant, steps, shrink }
+  const simulation = { mode, members, twice, trace, steps, shrink }
   const summary = new Summary(simulation)
   process.stderr.write(`starting at seed ${first}, on Node ${process.version}\n`)
   await runSeeds(seedsFrom(first, count, minutes * 60_000), {

@@ -1,9 +1,7 @@
 import { messageOf } from '../../src/base/errors/errors.js'
 import type { Outcome, Simulation } from './run/simulation.js'
 
-const { mode, members, twice, trace, plant, steps, shrink }: Simulation = JSON.parse(
-  process.argv[2],
-)
+const { mode, members, twice, trace, steps, shrink }: Simulation = JSON.parse(process.argv[2])
 const note = (line: string) => trace && process.stdout.write(`${line}\n`)
 
 const loaded = load()
@@ -17,20 +15,12 @@ process.on('message', async (seed: number) => {
 
 /** Imports only what the mode needs, because every failure costs a new worker. */
 async function load(): Promise<(seed: number) => Promise<Outcome | undefined>> {
-  if (plant) {
-    const { volumeBugs } = await import('./volumes/planted-bugs.js')
-    for (const { name, inject } of volumeBugs) if (name.includes(plant)) inject()
-  }
   // These modes create an error for every request that fails.
-  if (!trace && ['drill', 'recovery', 'rollout'].includes(mode)) Error.stackTraceLimit = 0
+  if (!trace && ['recovery', 'rollout'].includes(mode)) Error.stackTraceLimit = 0
   switch (mode) {
     case 'ageing': {
       const { runAgeingSeed } = await import('./ageing/ageing.js')
       return async (seed) => void (await runAgeingSeed(seed, { note }))
-    }
-    case 'drill': {
-      const { runDrillSeed } = await import('./drill/drill.js')
-      return async (seed) => void (await runDrillSeed(seed, {}, note))
     }
     case 'recovery': {
       const { runRecoverySeed } = await import('./recovery/explore.js')
@@ -43,10 +33,6 @@ async function load(): Promise<(seed: number) => Promise<Outcome | undefined>> {
     case 'topic-changes': {
       const { TopicsRun } = await import('../topics/controller/topics-run.js')
       return async (seed) => void (await new TopicsRun(seed).play())
-    }
-    case 'volumes': {
-      const { runVolumeSeed } = await import('./volumes/volume-run.js')
-      return async (seed) => void (await runVolumeSeed(seed, note))
     }
     default: {
       const { runSeed } = await import('./run/run-seed.js')

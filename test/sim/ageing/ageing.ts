@@ -1,10 +1,10 @@
 import { readCatalogue } from '../../../src/archive/format/index.js'
 import { Violation } from '../check/violation.js'
-import { Site } from '../drill/site.js'
 import { readerOf } from '../world/bucket.js'
 import { type Census, checkLevel, peaksOf, takeCensus } from './census.js'
 import { type Fault, faults } from './faults.js'
 import { dayMs, scaleDown, weekMs } from './scale.js'
+import { Site } from './site.js'
 import { Traffic } from './traffic.js'
 
 export interface AgeingOptions {
@@ -22,7 +22,7 @@ export interface AgeingOptions {
 export async function runAgeingSeed(seed: number, options: AgeingOptions = {}) {
   const { weeks = 52, note = () => {} } = options
   const scarce = seed % 2 === 0 ? 'memory' : 'disk'
-  const site = new Site(seed, { source: 'init', isEdited: false, machines: ['a', 'b', 'c'] }, note)
+  const site = new Site(seed, note)
   scaleDown(site, scarce)
   site.flags.push('--engine=level', '--backup-include-records', ...(options.flags ?? []))
   const traffic = new Traffic(site)

@@ -1,8 +1,8 @@
 import { relative } from 'node:path'
 import { removedMemberPrefix } from '../../../src/store/mvcc/rows/rows.js'
 import { Violation } from '../check/violation.js'
-import type { Site } from '../drill/site.js'
 import { dataDirectory } from '../world/machine.js'
+import type { Site } from './site.js'
 
 /** Amounts by kind. Kinds come from names, so that a new file, row or key is counted too. */
 export type Census = Map<string, number>
@@ -54,7 +54,7 @@ export async function takeCensus(site: Site): Promise<Census> {
     site.servicesOf().store.range({ key: Buffer.of(0), rangeEnd: Buffer.of(0), keysOnly: true }),
   )
   for (const { key } of kvs) add(shared, `keys ${kindOf(`${key}`)}`)
-  return peaksOf([shared, ...[...site.names].map((name) => memberCensus(site, name))])
+  return peaksOf([shared, ...site.names.map((name) => memberCensus(site, name))])
 }
 
 function memberCensus(site: Site, name: string): Census {

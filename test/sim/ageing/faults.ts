@@ -1,5 +1,5 @@
-import type { Site } from '../drill/site.js'
 import { dataDirectory } from '../world/machine.js'
+import type { Site } from './site.js'
 
 export interface Fault {
   readonly what: string

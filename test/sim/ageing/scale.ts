@@ -1,6 +1,6 @@
 import type { MemberTuning } from '../../../src/member/environment.js'
 import * as partitions from '../../../src/topics/partitions/index.js'
-import type { Site } from '../drill/site.js'
+import type { Site } from './site.js'
 
 export const dayMs = 10_000
 export const weekMs = 7 * dayMs

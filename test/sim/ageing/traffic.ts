@@ -3,8 +3,8 @@ import { hasCode, messageOf } from '../../../src/base/errors/errors.js'
 import { AppendRequest, CreateTopicRequest, ReadRequest } from '../../../src/wire/index.js'
 import { bytes } from '../../support/requests.js'
 import { Violation } from '../check/violation.js'
-import { asUser, enableAuth, verifyAccess } from '../drill/access.js'
-import type { Site } from '../drill/site.js'
+import { asUser, enableAuth, verifyAccess } from './access.js'
+import type { Site } from './site.js'
 
 const topic = 'events'
 const settingCount = 20

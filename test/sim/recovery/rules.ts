@@ -66,8 +66,9 @@ function keepsAcknowledged({ site, ledger, groups, report }: Evidence): void {
   }
   // Either writes are lost after all, or a member has taken another cluster for its own.
   for (const name of site.names) {
-    const findings = site.machine(name).port?.services.statuses.own().problems.findings
-    if (findings?.some(({ id }) => id === 'writes-lost'))
+    const { port } = site.machine(name)
+    const findings = port?.isOpen ? port.services.statuses.own().problems.findings : []
+    if (findings.some(({ id }) => id === 'writes-lost'))
       report('a member finds that its leader lacks committed writes', name)
   }
 }

@@ -1,13 +1,12 @@
 import type { RunCounts } from './cluster-run.js'
 
-export const modes = ['volumes', 'drill', 'recovery', 'rollout', 'ageing', 'topic-changes'] as const
+export const modes = ['recovery', 'rollout', 'ageing', 'topic-changes'] as const
 
 /** What `npm run sim` does with each seed. The fields are named after its flags. */
 export interface Simulation {
   /** Undefined for a cluster under random faults. */
   readonly mode?: (typeof modes)[number]
   readonly members?: number
-  readonly plant?: string
   readonly steps?: string
   readonly shrink?: boolean
   readonly twice?: boolean
@@ -22,15 +21,11 @@ export interface Outcome {
   readonly counts?: RunCounts
 }
 
-export function replayCommand(
-  { mode, members, plant, steps, twice }: Simulation,
-  seed: number,
-): string {
+export function replayCommand({ mode, members, steps, twice }: Simulation, seed: number): string {
   const flags = [
     mode && `--${mode}`,
     `--seed ${seed}`,
     members && `--members ${members}`,
-    plant && `--plant='${plant.replaceAll("'", "'\\''")}'`,
     steps && `--steps '${steps}'`,
     twice && '--twice',
   ]

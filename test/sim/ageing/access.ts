@@ -6,7 +6,7 @@ import { Violation } from '../check/violation.js'
 import type { Site } from './site.js'
 
 /** The only keys that {@link asUser} may read and write. */
-export const writtenRange = { key: bytes('w'), rangeEnd: bytes('x') }
+const writtenRange = { key: bytes('w'), rangeEnd: bytes('x') }
 export const asUser: { caller: Caller } = { caller: { ...anonymous, user: 'app' } }
 
 const options = UserAddOptions.create({ noPassword: true })
@@ -40,7 +40,7 @@ export async function verifyAccess(site: Site): Promise<void> {
     )
   const verdicts = await site.retry('permissions are checked', () =>
     Promise.all(
-      [...site.names].map(async (name) => {
+      site.names.map(async (name) => {
         const { store } = site.servicesOf(name)
         await store.range(writtenRange, asUser)
         return (

@@ -1,9 +1,8 @@
-import { expect, test } from 'vitest'
-import { HealthEndpoints } from '../../../src/api/http/status/health.js'
-import type { Exchange } from '../../../src/api/http/transport/exchange.js'
+import { expect, test, vi } from 'vitest'
+import { ReplicatedStore } from '../../../src/store/replicated-store.js'
 import { AppendRequest, CreateTopicRequest, ReadRequest } from '../../../src/wire/index.js'
-import { unbound } from '../../support/bound-store.js'
-import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
+import { dataDirectory, peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
+import { readyz } from '../world/readyz.js'
 
 const partitions = [0, 1, 2]
 const three = ['a', 'b', 'c']
@@ -24,24 +23,14 @@ async function clusterWithTopic(names = three, replicationFactor = 3, seed = 1) 
   return cluster
 }
 
-async function readyz(cluster: SimulatedCluster, name: string, query = ''): Promise<string> {
-  const services = cluster.machine(name).port?.services
-  let body = 'not serving'
-  if (services === undefined) return body
-  const respondText = (_status: number, text: string) => {
-    body = text.trim()
-  }
-  const pages = new HealthEndpoints(unbound(services.store), services.work)
-  await cluster.complete(
-    pages.checks({ respondText } as Exchange, 'readyz', undefined, new URLSearchParams(query)),
-  )
-  return body
+function readiness(cluster: SimulatedCluster, name: string, query = ''): Promise<string> {
+  return cluster.complete(readyz(cluster.machine(name), query))
 }
 
 async function untilReady(cluster: SimulatedCluster, name: string, query = ''): Promise<void> {
   const endMs = cluster.clock.nowMs() + 60_000
   for (;;) {
-    const body = await readyz(cluster, name, query)
+    const body = await readiness(cluster, name, query)
     if (body === 'ok') return
     if (cluster.clock.nowMs() > endMs) throw new Error(`${name} is not ready: ${body}`)
     await cluster.advance(5)
@@ -104,8 +93,8 @@ test('only the replacement waits for a source that is down, even after restarts'
     await cluster.start(name)
   }
   await cluster.advance(10_000)
-  expect(await readyz(cluster, 'a')).toContain(copying)
-  expect(await readyz(cluster, 'c')).toBe('ok')
+  expect(await readiness(cluster, 'a')).toContain(copying)
+  expect(await readiness(cluster, 'c')).toBe('ok')
   cluster.launch('b')
   await untilReady(cluster, 'a')
 })
@@ -124,7 +113,7 @@ test.each([1, 2])('a topic with %i replicas keeps no member unready', async (rep
   const cluster = await clusterWithTopic(three, replicas)
   await replaceVolume(cluster, 'a')
   await losePartitionFiles(cluster, 'b')
-  for (const name of three) expect(await readyz(cluster, name)).toBe('ok')
+  for (const name of three) expect(await readiness(cluster, name)).toBe('ok')
 })
 
 test('a replacement without room for its replicas becomes ready', async () => {
@@ -133,4 +122,29 @@ test('a replacement without room for its replicas becomes ready', async () => {
   cluster.launch('a', ['--max-partition-replicas=1'])
   await untilReady(cluster, 'a')
   expect(await recordsOn(cluster, 'a')).toEqual(allRecords)
+})
+
+test('a replacement that has not published its name is not ready', async () => {
+  const cluster = await clusterWithTopic()
+  const members = cluster.store('a').cluster
+  const id = cluster.idOf('c')
+  cluster.wipeDisk('c')
+  await cluster.converged()
+  await cluster.complete(members.removeMember({ id }))
+  await cluster.complete(members.addMember({ peerUrls: [peerUrlOf('c')] }))
+  using _held = vi
+    .spyOn(ReplicatedStore.prototype, 'publish')
+    .mockReturnValue(new Promise(() => {}))
+  cluster.launch('c')
+  await expect(untilReady(cluster, 'c')).rejects.toThrow(copying)
+})
+
+test('a replacement beside a quorum does not recommend a recovery', async () => {
+  const cluster = await SimulatedCluster.start({ flags: ['--auto-replace'] })
+  await replaceVolume(cluster, 'a')
+  const hints = cluster
+    .logs('a')
+    .map(({ message, fields }) => fields.hint && `${message}; ${fields.hint}`)
+  expect(hints.join()).toContain('the cluster has a quorum')
+  expect(hints.join()).not.toContain('metastore recover')
 })
