@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { put, read } from '../scenarios/requests.js'
-import { bucketUrl } from '../world/bucket.js'
+import { bucketUrl, swapObjects } from '../world/bucket.js'
+import { dataDirectory } from '../world/machine.js'
 import { backupFlags, settleMs } from './site.js'
 import { recordFlags, TopicSite } from './topic-site.js'
 
@@ -203,4 +204,27 @@ test('a join to a seed that has yet to start names the partitions of a topic tha
     action: 'choose',
     reason: expect.stringContaining(`gives up any records in orders/${partition} `),
   })
+})
+
+test('a machine without replicas shows a second recovery that a held partition has resumed', async () => {
+  const site = await TopicSite.open({ flags: backupFlags, replicas: 3 })
+  const { cluster } = site
+  await site.append('one')
+  site.killAll()
+  await site.bringBack('a')
+  await cluster.advance(settleMs)
+  const whileHeld = new Map(cluster.bucket.objects)
+  await site.bringBack('b')
+  await site.append('two')
+  site.killAll()
+  // As if the partitions had yet to move to it.
+  cluster.machine('b').disk.erase(`${dataDirectory}/partitions`)
+  swapObjects(cluster.bucket, whileHeld)
+  await site.seed('c', 'backup')
+  await site.serve('c')
+  for (const name of 'ba') {
+    await site.join(name)
+    await cluster.advance(settleMs)
+  }
+  await site.expectRecords('one', 'two')
 })

@@ -1,8 +1,8 @@
 /** The steps are stored, because a new kind of step changes what a seed draws. The seed decides only the timing. */
 export const regressions = [
   {
-    fault: 'a second recovery gives up records without naming them',
-    seed: 1,
+    fault: 'a second recovery overlooks a resumed partition in data without replicas',
+    seed: 9500631,
     steps:
       '5 backup topics: reassign e, recreate-topic, blackout, recover e any, recover b local, recover c cluster, start abd, kill b, blackout, wait, prepare bd any, recover b any, race, wait',
   },

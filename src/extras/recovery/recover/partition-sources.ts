@@ -31,7 +31,7 @@ export async function readSetAsideDisks(
     const owner = await readLogOwner(place)
     if (owner?.clusterId !== clusterId) continue
     const copies = await readReplicaCopies(environment.disk.fileSystem, partitionsOf(place))
-    if (copies.size === 0) continue
+    // Even without replicas, the keys can show that a held partition has resumed elsewhere.
     const keys = await readPlace(place, environment).catch((error: unknown) => {
       if (!hasCode(error, 'data-directory-unusable')) throw error
     })
