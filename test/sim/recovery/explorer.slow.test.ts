@@ -19,6 +19,12 @@ const scenarios = new Set([
   '3: partition b, kill a, wait, blackout, old-disk a, heal, start ab, start c',
   '3 backup: backup-down, blackout, start ac, blackout, old-disk a, backup-up, start ab, wait, wait, wait, blackout, recover c any',
   '1 backup auto: wipe a, start a, old-disk a, move a, recover a local',
+  '1 backup auto: grow, grow, shrink a, lose-all',
+  '3 backup topics: shrink b, grow, kill c, blackout, force c',
+  '3 backup auto topics: restore-archive, replace-volumes',
+  '3 backup: blackout, recover a local, shrink b',
+  '1 auto: grow, grow, old-disk a, start a',
+  '3: fill b, shrink a, grow',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 

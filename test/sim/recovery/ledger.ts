@@ -124,7 +124,9 @@ export class Ledger {
   sizeOf({ keys, era }: Group): number {
     const writes = [...this.writes]
     const last = writes.findLastIndex(([key, write]) => write.era !== era && keys.includes(key))
-    return Math.min(this.size, ...writes.slice(Math.max(last, 0)).map(([, { size }]) => size))
+    // A member on an old disk goes on with the voters of that time.
+    const first = this.retracted.size > 0 ? 0 : Math.max(last, 0)
+    return Math.min(this.size, ...writes.slice(first).map(([, { size }]) => size))
   }
 
   /** Whether a booted copy may have forked the archive too recently for the status to show it. */

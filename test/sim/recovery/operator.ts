@@ -177,6 +177,11 @@ export class Operator {
     const absent = site.names.filter((name) => !oracle.serving.includes(name))
     if (absent.length > 0) return `${absent} do not serve: ${site.adviceOf(absent[0])}`
     const [first] = site.names
+    // `member promote` has failed for these while they could not catch up.
+    for (const name of oracle.ledger.newcomers) {
+      const id = site.store(name)?.getRaftStatus().nodeId
+      if (id) await site.attempt(site.store(first)?.cluster.promoteMember({ id }), 10_000)
+    }
     let hasPassed = false
     for (let waitMs = 1200; ; waitMs *= 2) {
       const findings = (await site.findings(first))?.filter((each) => !isLasting(site, each))
