@@ -2,6 +2,7 @@
 
 import { awaitBackup, checkBackup } from './backup-rules.js'
 import { cloneWithOwnUrl, moveBackup } from './moved-backup.js'
+import { drillOnRetired } from './retired-machine.js'
 import { rebuild, rehearse } from './second-cluster.js'
 import type { Site } from './site.js'
 import { type Stage, type Step, step } from './step.js'
@@ -36,6 +37,7 @@ export const backupSteps: Record<string, Step> = {
   'clone-own-url': step(1, ['one', 'count'], cloneWithOwnUrl, 'backup'),
   remount: step(2, ['count'], remount, 'backup'),
   'drill-on-copy': step(2, ['count'], drillOnCopy, 'backup'),
+  'drill-on-retired': step(1, ['one'], drillOnRetired, 'backup'),
   'change-key': step(20, ['some'], changeKey, 'keys'),
   rehearse: step(1, [], rehearse, 'backup'),
   rebuild: step(4, ['count'], rebuild, 'keys'),

@@ -25,6 +25,7 @@ const scenarios = new Set([
   '3 backup: blackout, recover a local, shrink b',
   '1 auto: grow, grow, old-disk a, start a',
   '3: fill b, shrink a, grow',
+  '3 backup: drill-on-retired a',
   ...recoveryBugs.map(({ steps }) => steps),
 ])
 
