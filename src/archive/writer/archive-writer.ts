@@ -57,7 +57,8 @@ export class NotWriterError extends MetastoreError {
 export interface ArchiveWriterOptions {
   readonly target: Target
   readonly log: AppliedLog
-  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'isForcedStart'>
+  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'isForcedStart'> &
+    Partial<Pick<ReplicatedStore, 'differingMembers'>>
   readonly clusterId: bigint
   readonly directories: () => Promise<Bootstrap['directories']>
   /** The revision at which the cluster was restored, or 0. */
@@ -136,6 +137,8 @@ export class ArchiveWriter {
   #failuresInRow = 0
   #failures = 0
   #gaps = 0
+  /** The members that were known to have other data when this writer last took a base. */
+  #differing: readonly bigint[] = []
   #nextFailureLogMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ArchiveWriterOptions) {
@@ -247,6 +250,7 @@ export class ArchiveWriter {
     if (tenure?.run.manifest.timeline !== timeline) return
     if (position.index < tenure.run.start.index) return
     tenure.hasBase = true
+    this.#differing = this.#options.store.differingMembers ?? []
     this.#baseFailuresInRow = 0
     this.#advance(tenure)
   }
@@ -307,6 +311,7 @@ export class ArchiveWriter {
     if (this.#state.name !== 'attached') await this.#attach()
     const tenure = this.#tenure
     if (tenure === undefined) return pollMs
+    if (this.#role === 'writer') this.#distrustDiffering(tenure)
     if (!tenure.hasBase && this.#role === 'writer') this.#requestBase()
     if (!(await this.#isIntact(tenure))) {
       this.#enter({ name: 'detached' })
@@ -322,6 +327,14 @@ export class ArchiveWriter {
     // Finding that the log has moved on says nothing about the target.
     if (this.#tenure !== undefined) this.#succeeded()
     return waitMs
+  }
+
+  /** A member with other data may have written the newest base, or the entries after it. */
+  #distrustDiffering(tenure: Tenure): void {
+    const { differingMembers = [] } = this.#options.store
+    if (differingMembers.every((id) => this.#differing.includes(id))) return
+    tenure.hasBase = false
+    this.#archived = { index: 0, revision: 0 }
   }
 
   #untilSegment(archivedIndex: number): number {

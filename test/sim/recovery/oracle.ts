@@ -121,7 +121,11 @@ export class Oracle {
         .filter((each) => shares(name, each) || shares(each, name))
         .sort()
       const acknowledged = (each: string) => `${views.get(each).filter((key) => writes.has(key))}`
-      if (new Set(names.map(acknowledged)).size > 1)
+      // An old disk can vote twice in a term, and Raft cannot tell the two leaders' entries apart.
+      const isRetracted = (key: string) =>
+        this.ledger.retracted.has(key) && names.some((each) => !views.get(each).includes(key))
+      const isExcused = names.some((each) => views.get(each).some(isRetracted))
+      if (new Set(names.map(acknowledged)).size > 1 && !isExcused)
         this.report(1, 'members of one cluster serve different data', `${names}`)
       const leader = names.find((each) => site.store(each)?.getRaftStatus().state === 'leader')
       const hasJoined = (each: string) =>

@@ -65,4 +65,15 @@ export const regressions = [
     steps:
       '3 backup topics: recover a local, wipe c, recover b local, boot-copy b, prepare abc local, move ab, partition c, blackout, wipe b, prepare b any, recover b backup, replicas 108, replicas 6',
   },
+  {
+    fault: 'snapshot restore reuses the revisions of a recovery that has no timeline yet',
+    seed: 1,
+    steps: '1 backup: blackout, recover a local, blackout, restore-archive',
+  },
+  {
+    fault: 'the backup keeps the history of a member whose data differs',
+    seed: 31000051,
+    steps:
+      '3 backup: recover b any, interrupt-start a 18, partition c, blackout, old-disk b, start a, interrupt c cluster 40, move-backup, start b, kill b, blackout, damage a, recover a any, force a',
+  },
 ]

@@ -11,7 +11,7 @@ export async function drillOnRetired(stage: Stage, name: string): Promise<void> 
   if (!(await isHealthy(stage))) return
   const { site, oracle } = stage
   const walled = site.addMachine('trial')
-  const host = `retired-at-${site.nowMs}`
+  const host = `retired-${walled.name}`
   const flags = [...clusterFlags(host, [host]), ...site.commonFlags]
   const keyFile = /--backup-key-file=(\S+)/.exec(site.flagsOf(name).join(' '))?.[1]
   const from = { url: bucketUrl, keyFile }
@@ -27,6 +27,7 @@ export async function drillOnRetired(stage: Stage, name: string): Promise<void> 
   await site.stop([name])
   site.launch(name, `${list},retired=${peerUrlOf(host)}`)
   await site.wait(askMs)
+  site.note(`  the rehearsal ${retired.member ? 'serves' : `fails: ${retired.failure}`}`)
   const stopped = site.names.filter((each) => !site.machine(each).process)
   if (stopped.length > 0) oracle.report(3, 'a drill stops production', `${stopped}`)
   retired.kill()

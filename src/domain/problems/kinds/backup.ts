@@ -45,7 +45,7 @@ export const backupKinds = {
     scope: 'member',
     title: 'The backup would not bring the cluster back',
     remedy:
-      "Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`. The member's log has any error. It checks again within 5 minutes.",
+      "Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`, and move the damaged files out of the backup. The member's log has any error. It checks again within 5 minutes.",
   },
   'backup-gap': {
     severity: 'warning',

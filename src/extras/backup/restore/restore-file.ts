@@ -1,7 +1,6 @@
 import {
   type Catalogue,
   highestRevisionOf,
-  listRestores,
   type RestoredStart,
   raisedRevision,
   readCatalogue,
@@ -16,6 +15,7 @@ import {
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
+import { readRaisedStarts } from './raised-starts.js'
 import {
   defaultRaise,
   type Restored,
@@ -111,7 +111,7 @@ async function readSiblings(target: Target, own: string): Promise<Siblings | und
     if (snapshot === undefined) continue
     newerRevision = Math.max(newerRevision, snapshot.revision, snapshot.compactedRevision)
   }
-  return { catalogue, restores: await listRestores(target), newerRevision }
+  return { catalogue, restores: await readRaisedStarts(target), newerRevision }
 }
 
 function usedRevisionOf(siblings: Siblings, restores: readonly RestoredStart[]): number {

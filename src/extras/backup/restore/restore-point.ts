@@ -2,7 +2,6 @@ import {
   type Catalogue,
   highestRevisionOf,
   latestTimelines,
-  listRestores,
   type Plan,
   type Point,
   planRestore,
@@ -25,6 +24,7 @@ import { currentFormat } from '../../../base/formats.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
 import type { MemberIdentity } from '../../../member/data-directory/member-identity.js'
+import { readRaisedStarts } from './raised-starts.js'
 import type { RestoreOptions } from './restore.js'
 
 export interface PointRequest {
@@ -63,7 +63,7 @@ export async function planPoint(
   const { target, point, relativeText, timeline, signal } = request
   const { clock } = request.environment
   const catalogue = request.catalogue ?? (await readCatalogue(target, signal))
-  const restores = await listRestores(target, signal)
+  const restores = await readRaisedStarts(target, signal)
   const ownPlan = () => planWithin(catalogue, request, clock.dateMs())
   // A member that restores alone has nobody to agree with.
   if (request.isLoader || identity.initialMembers.length < 2)
