@@ -32,6 +32,7 @@ export interface BaseArchive {
   beforeManifest(position: Position): Promise<void>
   onBase(base: BaseManifest): void
   onFailure?(error: unknown): void
+  status?(): ArchiveStatus
 }
 
 export interface ContinuousBackupOptions

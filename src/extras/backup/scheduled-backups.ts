@@ -77,8 +77,8 @@ export class ScheduledBackups {
   readonly #retention: SnapshotRetention
   /** Serializes checks and backups. */
   readonly #queue = new Mutex()
-  /** The last backup that this member wrote should have had records, but has none. */
-  #lacksRecords = false
+  /** How many of the last backups that this member wrote should have had records, but have none. */
+  #lackingRecords = 0
   /** Records that are still being saved, although their snapshot is complete. `done` never rejects. */
   #lateRecords: { readonly done: Promise<void>; readonly canceling: AbortController } | undefined
   #isReencrypting = false
@@ -130,12 +130,15 @@ export class ScheduledBackups {
 
   /** Writes a backup if one is due. Never rejects. */
   async #check(): Promise<void> {
-    const { logger } = this.#options
+    const { logger, archive } = this.#options
+    // An archive has the records in segments too. Only its retention needs a snapshot with them, and can wait for one.
+    const isArchived =
+      this.#lackingRecords > 0 && (archive?.status?.().lagMs ?? Infinity) < recordsWaitMs
     try {
       await this.#saveIfDue().catch((error: unknown) => {
         if (!(error instanceof NotWriterError)) throw error
       })
-      this.isBackupFailing = this.#lacksRecords
+      this.isBackupFailing = this.#lackingRecords > (isArchived ? 1 : 0)
     } catch (error) {
       if (this.#closing.signal.aborted) return
       this.isBackupFailing = true
@@ -157,7 +160,7 @@ export class ScheduledBackups {
     }
     this.lastBackupMs = last?.dateMs
     // Another member may have written a complete backup since.
-    if (last?.files.includes(recordsPathOf(last.snapshot))) this.#lacksRecords = false
+    if (last?.files.includes(recordsPathOf(last.snapshot))) this.#lackingRecords = 0
     if (last !== undefined && dateMs() - last.dateMs < configuration.everyMs) return
     const origin = archive?.origin()
     if (origin === undefined) {
@@ -260,7 +263,7 @@ export class ScheduledBackups {
         logger.warn('the backup was left without its topic records', { path, error })
       })
       if (saved) logger.info('saved topic records', { path, records: saved.records })
-      this.#lacksRecords = saved === undefined
+      this.#lackingRecords = saved ? 0 : this.#lackingRecords + 1
       this.#lateRecords = undefined
     }
     return new Promise((resolve, reject) => {
@@ -270,7 +273,7 @@ export class ScheduledBackups {
       })
       saving
         .then((saved) => {
-          this.#lacksRecords = saved === undefined
+          this.#lackingRecords = saved ? 0 : this.#lackingRecords + 1
           resolve(saved)
         }, reject)
         .finally(() => timer.cancel())

@@ -133,6 +133,7 @@ export class Operator {
     site.enlist(name)
     oracle.wipe(name)
     oracle.ledger.newcomers.add(name)
+    oracle.records.grownMs = site.nowMs
     await this.add(name)
   }
 

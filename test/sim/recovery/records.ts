@@ -28,6 +28,8 @@ export class RecordOracle {
   readonly givenUp = new Set<string>()
   /** When a booted disk copy first began a second history within an era. */
   forkMs = Infinity
+  /** When the operator last added a new machine. */
+  grownMs = -Infinity
   readonly #disks = new Map<string, Holdings>()
   readonly #images = new Map<string, Holdings>()
   readonly #everHeld = new Map<string, Set<string>>()
@@ -346,8 +348,8 @@ export class RecordOracle {
     if (fresh.length > 0)
       this.report(11, 'the records in the backup are ignored', `${fresh} of ${place}`)
     this.#current.set(place, [...served.keys()])
-    // The operator never continues without a machine, so a recovery must wait for those that it knows.
-    for (const name of era.recovery ? this.site.names : []) {
+    // A recovery must wait for the machines that it knows, unless the operator adds one in their place.
+    for (const name of era.recovery && this.grownMs < era.beganMs ? this.site.names : []) {
       const left = this.#heldBy(name).filter(
         (record) => isDue(record) && own.get(record).era === line.at(-2),
       )

@@ -76,4 +76,11 @@ export const regressions = [
     steps:
       '3 backup: recover b any, interrupt-start a 18, partition c, blackout, old-disk b, start a, interrupt c cluster 40, move-backup, start b, kill b, blackout, damage a, recover a any, force a',
   },
+  {
+    fault:
+      'one snapshot without records fails the status until the next, although the archive has them',
+    seed: 32000337,
+    steps:
+      '3 backup wal topics: snapshot, interrupt b to 57, partition c, kill ac, restore-file, backup-down, recover b any, backup-down, lose-wal a',
+  },
 ]
