@@ -455,12 +455,6 @@ export class ReplicatedStore implements Store {
     }
   }
 
-  /** The members whose data was found to differ from the majority's. */
-  get differingMembers(): bigint[] {
-    const { alarms } = this.#parts.state.keyValues
-    return alarms.all.flatMap(({ memberId, memberStops }) => (memberStops ? memberId : []))
-  }
-
   /**
    * Like {@link hashKv}, but equal on all members that have the same history and report the same
    * `compactRevision`.
@@ -501,7 +495,7 @@ export class ReplicatedStore implements Store {
   }
 
   /** Hashes for a backup to record. */
-  get backupHashes(): Pick<Hashes, 'hashInBackground' | 'onCompactionHash'> {
+  get backupHashes(): Pick<Hashes, 'hashInBackground' | 'onCompactionHash' | 'differingMembers'> {
     return this.#hashes
   }
 

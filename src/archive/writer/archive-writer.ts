@@ -14,16 +14,15 @@ import {
   type BaseId,
   type BaseManifest,
   type Compress,
-  type Gap,
   newWriterId,
   type Origin,
   type Position,
   type RunManifest,
   runIdOf,
   segmentTargetBytes,
-  type Tip,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
+import { GapLog } from './gap-log.js'
 import { HashRecorder } from './hash-recorder.js'
 import { baseCheckMs, IntegrityCheck, lossMessages, runCheckMs } from './integrity-check.js'
 import { Lag } from './lag.js'
@@ -57,8 +56,7 @@ export class NotWriterError extends MetastoreError {
 export interface ArchiveWriterOptions {
   readonly target: Target
   readonly log: AppliedLog
-  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'isForcedStart'> &
-    Partial<Pick<ReplicatedStore, 'differingMembers'>>
+  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'isForcedStart'>
   readonly clusterId: bigint
   readonly directories: () => Promise<Bootstrap['directories']>
   /** The revision at which the cluster was restored, or 0. */
@@ -113,6 +111,7 @@ export class ArchiveWriter {
   readonly #hashes: HashRecorder
   readonly #reader: LogReader
   readonly #check: IntegrityCheck
+  readonly #gaps: GapLog
   readonly #lag = new Lag()
   #ended: Promise<void> | undefined
   #sleep = new CancelSource()
@@ -128,7 +127,6 @@ export class ArchiveWriter {
   #rescuedIndex = 0
   /** The entries after this one could not be read. */
   #unreadableIndex = -1
-  #countedGapIndex = -1
   #nextSegmentMs = 0
   #isDraining = false
   #takingBase: Promise<void> | undefined
@@ -136,7 +134,6 @@ export class ArchiveWriter {
   #baseFailuresInRow = 0
   #failuresInRow = 0
   #failures = 0
-  #gaps = 0
   /** The members that were known to have other data when this writer last took a base. */
   #differing: readonly bigint[] = []
   #nextFailureLogMs = Number.NEGATIVE_INFINITY
@@ -145,6 +142,7 @@ export class ArchiveWriter {
     this.#options = options
     this.#id = newWriterId(options.random)
     this.#mustFork = options.isForked
+    this.#gaps = new GapLog(options)
     this.#reader = new LogReader(options.log)
     this.#calls = new TargetCalls(options.clock, this.#closing)
     this.#hashes = new HashRecorder(options.store.backupHashes, options.clock)
@@ -152,7 +150,7 @@ export class ArchiveWriter {
       ...options,
       reader: this.#reader,
       call: (requests, call) => this.#call(requests * timeoutMs, call),
-      onTip: (tenure, tip) => this.#reportEarlierStart(tenure, tip),
+      onTip: (tenure, tip) => this.#gaps.checkEarlierStart(tenure, tip),
     })
     options.log.onMembership = () => this.#hurry(options.log.membership.index)
   }
@@ -191,7 +189,7 @@ export class ArchiveWriter {
       archivedIndex: index,
       archivedRevision: revision,
       lagMs: this.#lag.behindMs(index, clock.nowMs()),
-      gaps: this.#gaps,
+      gaps: this.#gaps.count,
       failures: this.#failures,
       stranded: isOutrun(this.#state),
     })
@@ -250,7 +248,7 @@ export class ArchiveWriter {
     if (tenure?.run.manifest.timeline !== timeline) return
     if (position.index < tenure.run.start.index) return
     tenure.hasBase = true
-    this.#differing = this.#options.store.differingMembers ?? []
+    this.#differing = this.#options.store.backupHashes.differingMembers
     this.#baseFailuresInRow = 0
     this.#advance(tenure)
   }
@@ -331,7 +329,7 @@ export class ArchiveWriter {
 
   /** A member with other data may have written the newest base, or the entries after it. */
   #distrustDiffering(tenure: Tenure): void {
-    const { differingMembers = [] } = this.#options.store
+    const { differingMembers } = this.#options.store.backupHashes
     if (differingMembers.every((id) => this.#differing.includes(id))) return
     tenure.hasBase = false
     this.#archived = { index: 0, revision: 0 }
@@ -413,7 +411,7 @@ export class ArchiveWriter {
     const hashes = this.#hashes
     const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes, log })
     this.#mustFork = false
-    this.#began(start, after)
+    this.#gaps.began(start, after)
     const tenure: Tenure = {
       timeline,
       run,
@@ -482,71 +480,17 @@ export class ArchiveWriter {
     return isStuck ? { ...start, kind: 'gap' } : start
   }
 
-  #began(start: StartingPoint, { revision }: Position): void {
-    const { logger, target } = this.#options
-    const fields = { location: target.locate(), timeline: start.timeline, revision }
-    if (start.kind === 'new') logger.info('started a timeline of the continuous backup', fields)
-    else if (start.kind === 'continue') {
-      logger.info('continuing the continuous backup', fields)
-      // The previous writer may have stopped before it noticed.
-      const { openGap } = start.tip
-      if (openGap)
-        this.#reportGap(
-          openGap,
-          start.timeline,
-          'the continuous backup has a gap that an earlier writer left',
-        )
-    } else {
-      // Until the new period has a base, further attempts only widen the same gap.
-      const { hasBase, position } = start.tip
-      if (hasBase && position.index !== this.#countedGapIndex) this.#countGap()
-      this.#countedGapIndex = position.index
-      logger.warn(
-        'the continuous backup has a gap, because the log has moved on; starting a new period',
-        {
-          ...fields,
-          lastArchivedRevision: start.tip.position.revision,
-          lastArchivedIndex: start.tip.position.index,
-        },
-      )
-    }
-  }
-
   async #isIntact(tenure: Tenure): Promise<boolean> {
     const { target, logger, onFileGone } = this.#options
     if (this.#role === 'writer' && !this.#isDraining) await this.#check.lookForOtherWriters(tenure)
     const verdict = await this.#check.run(tenure)
     if (verdict === 'intact' || verdict === 'diverged') return verdict === 'intact'
-    this.#countGap()
+    this.#gaps.add()
     this.#archived = { index: 0, revision: 0 }
     if (verdict === 'damaged') tenure.hasBase = false
     else onFileGone()
     logger.error(lossMessages[verdict], { location: target.locate() })
     return verdict === 'damaged'
-  }
-
-  /** Another writer may have begun the same timeline, with uploads that arrived too late to be seen. */
-  #reportEarlierStart(tenure: Tenure, { lastGap }: Tip): void {
-    const { start, manifest } = tenure.run
-    if (!tenure.isNew) return
-    tenure.isNew = false
-    if (lastGap === undefined || lastGap.after.index >= start.index) return
-    const message = 'the continuous backup has a gap, because two members started its timeline'
-    this.#reportGap(lastGap, manifest.timeline, message)
-  }
-
-  #reportGap({ after, before }: Gap, timeline: string, message: string): void {
-    const { logger, target } = this.#options
-    if (after.index <= this.#countedGapIndex) return
-    this.#countedGapIndex = after.index
-    this.#countGap()
-    logger.warn(message, {
-      location: target.locate(),
-      timeline,
-      revision: before.revision,
-      lastArchivedRevision: after.revision,
-      afterIndex: after.index,
-    })
   }
 
   /** Segments continue meanwhile, or the log might move on before a large snapshot is stored. */
@@ -579,11 +523,6 @@ export class ArchiveWriter {
     call: (signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
     return this.#calls.run(allowedMs * 2 ** Math.min(3, this.#failuresInRow), call)
-  }
-
-  #countGap(): void {
-    this.#gaps++
-    this.#options.onGap?.()
   }
 
   #succeeded(): void {

@@ -59,6 +59,12 @@ export class Hashes {
     })
   }
 
+  /** The members whose hash was found to differ from the majority's. */
+  get differingMembers(): bigint[] {
+    const { alarms } = this.#parts.state.keyValues
+    return alarms.all.flatMap(({ memberId, memberStops }) => (memberStops ? memberId : []))
+  }
+
   async hashKv(init: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse> {
     const { revision } = HashKVRequest.create(init)
     const { state } = this.#parts

@@ -121,7 +121,7 @@ export class Ledger {
   }
 
   /** How many voters a recovered cluster must wait for. Its source may predate a change of members. */
-  sizeOf({ keys, era }: Group): number {
+  sizeOf({ keys, era }: Pick<Group, 'keys' | 'era'>): number {
     const writes = [...this.writes]
     const last = writes.findLastIndex(([key, write]) => write.era !== era && keys.includes(key))
     // A member on an old disk goes on with the voters of that time.

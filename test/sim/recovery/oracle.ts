@@ -142,8 +142,18 @@ export class Oracle {
       const isNew = era.ancestors === undefined
       era.ancestors ??= sources
       const written = names.map((each) => puts.get(each))
+      // A member that is added during a recovery takes the place of one that is still missing.
+      const recovered = Math.max(
+        this.ledger.sizeOf({ keys, era }),
+        (await site.voters(name)).length,
+      )
       for (const { key, revision } of written)
-        writes.set(key, { revision, era, atMs: site.nowMs, size })
+        writes.set(key, {
+          revision,
+          era,
+          atMs: site.nowMs,
+          size: era.recovery ? Math.min(size, recovered) : size,
+        })
       groups.push({ names, keys, era, isNew, written: written.map(({ key }) => key) })
       const list = written.map(({ key, revision }) => `${key}@${revision}`)
       site.note(`    ${names} serve ${keys.length} keys in era ${eras.indexOf(era)}: ${list}`)

@@ -1,6 +1,6 @@
 import { vi } from 'vitest'
 import { RaftLog } from '../../../src/consensus/raft/log.js'
-import { RecoveryCheck } from '../../../src/extras/backup/recovery-check.js'
+import { BackupMonitor } from '../../../src/extras/backup/monitor/monitor.js'
 import { IdentityGate } from '../../../src/member/admission/identity-gate.js'
 import { OwnDirectory } from '../../../src/member/admission/own-directory.js'
 import { PeerRejections } from '../../../src/member/peers/peer-rejections.js'
@@ -49,7 +49,7 @@ export const volumeBugs: readonly ExplorerBug[] = [
     name: 'the status passes before the cluster has a snapshot',
     steps: '1 backup auto: snapshot, wait, slow-uploads, restore-file, lose-all',
     violation: 'rule 5, the status passes, but another history is restored',
-    inject: () => vi.spyOn(RecoveryCheck.prototype, 'problems').mockReturnValue([]),
+    inject: () => vi.spyOn(BackupMonitor.prototype, 'restoreProblems').mockReturnValue([]),
   },
   {
     name: 'a replacement is ready without its replicas',
