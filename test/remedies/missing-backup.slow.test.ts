@@ -56,7 +56,9 @@ test.for(['running', 'stopped'])(
   'a backup that was emptied on purpose can be accepted by a %s member',
   async (state) => {
     const cluster = await start()
-    await restart(cluster, () => swapObjects(cluster.bucket, []))
+    const empty = () => swapObjects(cluster.bucket, [])
+    if (state === 'running') empty()
+    else await restart(cluster, empty)
     expect(await countMissing(cluster)).toBe(1)
     const remedy = remedyIn(
       await remediesOf(cluster, 'a'),
@@ -67,7 +69,7 @@ test.for(['running', 'stopped'])(
     if (state === 'running') accept()
     else await restart(cluster, accept)
     await cluster.advance(settleMs)
-    expect(await findingsOf(cluster, 'a')).toEqual([])
+    expect(cluster.machine('a').port.services.statuses.own().problems.findings).toEqual([])
     await restart(cluster)
     expect(await countMissing(cluster)).toBe(0)
   },

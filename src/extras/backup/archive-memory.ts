@@ -32,6 +32,8 @@ type Seen = v.InferOutput<typeof schema>
 
 /** No method rejects, because a disk that fails must not stop the backup. */
 export class ArchiveMemory {
+  /** Called when an operator has accepted that the archive is gone. */
+  onDismissed: (() => void) | undefined
   readonly #startup: Startup
   readonly #turns = new Mutex()
   #seen: Seen
@@ -165,7 +167,9 @@ export class ArchiveMemory {
 
   async #isDismissed(): Promise<boolean> {
     if (!this.#isMissingStored) return false
-    return (await this.#attempt(missingName, (path) => this.#files.exists(path))) === false
+    const exists = await this.#attempt(missingName, (path) => this.#files.exists(path))
+    if (exists === false) this.onDismissed?.()
+    return exists === false
   }
 
   async #remember(newest: BaseId | undefined, index: number): Promise<void> {

@@ -54,6 +54,10 @@ export class Backups {
     this.#configuration = configuration
     this.#target = target
     this.#memory = memory
+    // The gap is the loss that the operator has just accepted.
+    memory.onDismissed = () => {
+      this.#gapFoundMs = Number.NEGATIVE_INFINITY
+    }
     this.#recoveries = recoveries
     this.#key = new KeyCheck(data, target)
     const continuous = this.#openContinuous()

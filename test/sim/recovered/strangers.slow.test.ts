@@ -35,6 +35,22 @@ test("a rehearsal with production's backup URL joins production only when told t
   await cluster.converged(['a', 'b', 'c', 'trial'])
 })
 
+test("a rehearsal that names production's backup as its own is rejected, even without continuous backup", async () => {
+  const { cluster } = await Site.start(backupFlags)
+  const flags = ['--backup-continuous=false', '--restore-if-empty=false']
+  cluster.addIsolatedMachine('trial')
+  expect(await recoverAlone(cluster, 'trial', {}, ...flags)).toMatchObject({
+    action: 'reject',
+    reason: 'a running member still writes to the backup',
+  })
+  expect([...cluster.bucket.objects.keys()].filter((key) => key.startsWith('restores/'))).toEqual(
+    [],
+  )
+  for (const name of 'abc') cluster.kill(name)
+  cluster.bucket.rejects = () => true
+  expect(await recoverAlone(cluster, 'trial', {}, ...flags)).toMatchObject({ action: 'seed' })
+})
+
 test('a machine joins unasked if either side names the other', async () => {
   const site = await Site.start(backupFlags)
   const { cluster } = site

@@ -345,7 +345,11 @@ export class RecordOracle {
       (record) =>
         !this.#unsaved.has(record) && !line.some((each) => this.#dropped.get(each)?.has(record)),
     )
-    if (fresh.length > 0)
+    // `snapshot restore` records no epoch, so a later recovery cannot tell which earlier records it had kept.
+    const isCutOff = era.ancestors.some(
+      (each) => each.procedure === 'restore' && !this.#served.get(each)?.has(place),
+    )
+    if (fresh.length > 0 && !isCutOff)
       this.report(11, 'the records in the backup are ignored', `${fresh} of ${place}`)
     this.#current.set(place, [...served.keys()])
     // A recovery must wait for the machines that it knows, unless the operator adds one in their place.

@@ -59,7 +59,7 @@ export const backupKinds = {
     scope: 'member',
     title: 'The backup is gone, or is another one',
     remedy:
-      "Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory.",
+      "Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory, and this clears within 10 seconds.",
   },
   'recovery-ignored': {
     severity: 'critical',

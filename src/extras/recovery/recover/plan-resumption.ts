@@ -43,8 +43,10 @@ export function planResumption(facts: RecoveryFacts): Resumption {
     if (backup.kind === 'unreachable') return planWithoutBackup(facts, 'make the backup reachable')
     return fail('the backup has changed since this recovery was prepared')
   }
+  const reason =
+    plan.action === 'seed' ? 'the source has changed since this recovery was prepared' : plan.reason
   // It keeps running, because without a backup only that shows its data to the others.
-  return awaitProof([plan.reason], `if this persists, stop this member, and run: ${facts.command}`)
+  return awaitProof([reason], `if this persists, stop this member, and run: ${facts.command}`)
 }
 
 function unlessUnknown(facts: RecoveryFacts): Wait | undefined {

@@ -139,7 +139,7 @@ async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery>
       await environment.network.checkAddresses(configuration)
     if (isDryRun || (await confirm?.(facts, plan)) === false) return { facts, plan, isDone: false }
     confirmed = summaryOf(facts, plan)
-    const hasLiveWriter = plan.action === 'seed' && (await register.hasLiveWriter(facts))
+    const hasLiveWriter = plan.action === 'seed' && (await register.hasLiveWriter(facts, plan))
     // The question may have been open for a long time, and other machines may have made their offers.
     const later = await look(run, { named: facts.named })
     facts = { ...later, hasLiveWriter: hasLiveWriter || hasGrown(facts, later) }

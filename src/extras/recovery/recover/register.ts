@@ -12,6 +12,7 @@ import type { MemberEnvironment } from '../../../member/environment.js'
 import type { Machine } from '../ancestry/offers.js'
 import type { RecoveryFacts } from './facts.js'
 import { probeForWriter } from './look-backup.js'
+import type { SeedPlan } from './plan.js'
 
 /** What a run writes to the continuous backup for the other machines. A failure is a finding. */
 export class Register {
@@ -58,10 +59,15 @@ export class Register {
     await this.#write(facts, (target, signal) => writeClaim(target, claim, signal))
   }
 
-  async hasLiveWriter(facts: RecoveryFacts): Promise<boolean> {
-    return (
-      (await this.#write(facts, (target) => probeForWriter(target, this.#environment))) === true
-    )
+  /** A member without continuous backup asks only if it is about to restore that archive, and needs no write access. */
+  async hasLiveWriter(facts: RecoveryFacts, { source }: SeedPlan): Promise<boolean> {
+    const probe = (target: Target) => probeForWriter(target, this.#environment)
+    if (facts.backup?.isContinuous) return (await this.#write(facts, probe)) === true
+    if (this.#target === undefined || source !== 'backup' || facts.named) return false
+    return probe(this.#target).catch((error: unknown) => {
+      if (!isAccessFailure(error)) throw error
+      return false
+    })
   }
 
   async #write<T>(
