@@ -71,12 +71,6 @@ export const regressions = [
     steps: '1 backup: blackout, recover a local, blackout, restore-archive',
   },
   {
-    fault: 'the backup keeps the history of a member whose data differs',
-    seed: 31000051,
-    steps:
-      '3 backup: recover b any, interrupt-start a 18, partition c, blackout, old-disk b, start a, interrupt c cluster 40, move-backup, start b, kill b, blackout, damage a, recover a any, force a',
-  },
-  {
     fault:
       'one snapshot without records fails the status until the next, although the archive has them',
     seed: 32000337,

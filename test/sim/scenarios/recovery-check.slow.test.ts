@@ -223,6 +223,16 @@ test('the writer responds to a recovery while its check of the backup hangs', as
   expect(await cluster.complete(probing)).toBe(true)
 })
 
+test('a member whose data differs costs one new snapshot, because it may have written the last', async () => {
+  const cluster = await backedUp(['a', 'b', 'c'])
+  const standby = standbyOf(cluster)
+  const store = cluster.store(cluster.running.find((name) => name !== standby))
+  expect(filesOf(cluster, '.base')).toHaveLength(1)
+  await cluster.complete(store.stopCorruptMember(cluster.idOf(standby)))
+  await cluster.advance(20_000)
+  expect(filesOf(cluster, '.base')).toHaveLength(2)
+})
+
 test('an idle cluster sends its backup few requests', async () => {
   const cluster = await backedUp(['a', 'b', 'c'])
   await cluster.advance(60_000)
