@@ -17,9 +17,15 @@ export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
   const timeoutMs = brokerElectionTimeouts * data.configuration.electionTimeoutMs
   const hadTopics = store.isPrefixReserved
   const { commit } = store.getRaftStatus()
+  const { initialMembers, memberId } = data.identity
+  // A restore places replicas on every initial member, and this one has not received its share.
+  const lacksRestore = () =>
+    peers.directory.isRestored && initialMembers.some(({ id }) => id === memberId)
   // Entries up to the stored commit index may have created replicas in an earlier run.
   const isNew = () =>
-    startsEmpty(data.start.kind) || (!hadTopics && store.getRaftStatus().applied >= commit)
+    startsEmpty(data.start.kind)
+      ? !lacksRestore()
+      : !hadTopics && store.getRaftStatus().applied >= commit
   data.problems.register(() => partitionProblems(work.topics.unhealthy()))
   data.problems.register(() => heldProblems(work.topics.waiting()))
   return new Topics({

@@ -320,7 +320,7 @@ test('the cluster ID does not choose if the record is damaged', async () => {
   expect(await archive.found()).toBe('unusable')
 })
 
-test('the cluster ID rules out no unreadable timeline, and prefers no unused one', () => {
+test('the cluster ID rules out no unreadable or unnamed timeline, and prefers no unused one', () => {
   const timeline = (clusterId: string, hour: number, revision = 5) => ({
     id: clusterId,
     clusterId,
@@ -331,6 +331,7 @@ test('the cluster ID rules out no unreadable timeline, and prefers no unused one
   const chosen = (...timelines) => latestTimelinesOf({ timelines }, 'own').map((each) => each.id)
   expect(chosen(other, own)).toEqual(['own'])
   expect(chosen({ ...other, unreadable: new Error() }, own)).toEqual(['other', 'own'])
+  expect(chosen({ ...other, clusterId: '' }, own)).toEqual(['other', 'own'])
   const unused = { ...timeline('own', 10, 1), lineage: { supersedes: ['gone'] } }
   expect(chosen(other, unused)).toEqual(['other', 'own'])
   // A lineage without a start is from 0.5.0.

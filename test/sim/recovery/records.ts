@@ -345,8 +345,8 @@ export class RecordOracle {
       (record) =>
         !this.#unsaved.has(record) && !line.some((each) => this.#dropped.get(each)?.has(record)),
     )
-    // `snapshot restore` records no epoch, so a later recovery cannot tell which earlier records it had kept.
-    const isCutOff = era.ancestors.some(
+    // `snapshot restore` records no epoch, so a later recovery or `accept-loss` cannot tell which earlier records it had kept.
+    const isCutOff = (this.#accepted.has(place) ? line : era.ancestors).some(
       (each) => each.procedure === 'restore' && !this.#served.get(each)?.has(place),
     )
     if (fresh.length > 0 && !isCutOff)

@@ -77,4 +77,10 @@ export const regressions = [
     steps:
       '3 backup wal topics: snapshot, interrupt b to 57, partition c, kill ac, restore-file, backup-down, recover b any, backup-down, lose-wal a',
   },
+  {
+    fault:
+      'a member that has lost its restored data before its first start serves empty partitions',
+    seed: 1,
+    steps: '3 backup auto topics: wait, partition a, restore-archive, wipe a',
+  },
 ]

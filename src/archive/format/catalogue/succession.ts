@@ -57,7 +57,8 @@ export function latestTimelinesOf(catalogue: Timelines, clusterId: string): read
     (each.lineage?.startMs !== undefined && succeeds(each, unforkedId(earlier)))
   return latest.filter(
     (each) =>
-      each.clusterId === clusterId ||
+      // Only its manifests name a timeline's cluster, and they can be lost.
+      [clusterId, ''].includes(each.clusterId) ||
       each.unreadable !== undefined ||
       own.every((earlier) => mayFollow(each, earlier)),
   )
