@@ -152,13 +152,15 @@ function slowUploads({ site }: Stage): void {
 /** Loses every volume as soon as the status passes. The cluster must then restore itself. */
 async function loseAll({ site, oracle }: Stage): Promise<void> {
   const { backup, names } = site
+  // The status vouches for an automatic restore only where that is enabled.
+  if (!site.has('auto')) return
   if (backup.access !== 'working' || backup.losses > 0 || oracle.ledger.mayMissFork) return
   if (!(await isWhole({ site, oracle }))) return
   const passes = async () => (await site.findings(names[0]))?.length === 0
   if (!(await eventually(site, passes, 250))) return
   const [before] = oracle.groups
   for (const name of names) oracle.wipe(name)
-  for (const name of names) site.launch(name, '--restore-if-empty')
+  for (const name of names) site.launch(name)
   await site.settle(patienceMs)
   await oracle.observe()
   const [after] = oracle.groups
