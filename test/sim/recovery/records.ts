@@ -332,8 +332,15 @@ export class RecordOracle {
       line.includes(own.get(record).era) &&
       !this.givenUp.has(record) &&
       !this.#retracted.has(record)
+    // Once the operator has added a machine in another's place, the partition can resume while that one joins.
+    const isReplaced = (record: string) =>
+      own.get(record).era !== era &&
+      line.some(
+        ({ recovery, beganMs }) =>
+          recovery && own.get(record).atMs < beganMs && beganMs <= this.grownMs,
+      )
     for (const name of names) {
-      const dropped = this.#heldBy(name).filter(isDue)
+      const dropped = this.#heldBy(name).filter((record) => isDue(record) && !isReplaced(record))
       if (dropped.length > 0)
         this.report(11, 'a member drops its records unasked', `${name} had ${dropped} of ${place}`)
     }
@@ -352,10 +359,10 @@ export class RecordOracle {
     if (fresh.length > 0 && !isCutOff)
       this.report(11, 'the records in the backup are ignored', `${fresh} of ${place}`)
     this.#current.set(place, [...served.keys()])
-    // A recovery must wait for the machines that it knows, unless the operator adds one in their place.
-    for (const name of era.recovery && this.grownMs < era.beganMs ? this.site.names : []) {
+    // Otherwise, a recovery must wait for the machines that it knows.
+    for (const name of era.recovery ? this.site.names : []) {
       const left = this.#heldBy(name).filter(
-        (record) => isDue(record) && own.get(record).era === line.at(-2),
+        (record) => isDue(record) && !isReplaced(record) && own.get(record).era === line.at(-2),
       )
       if (left.length > 0 && !names.includes(name))
         this.report(
