@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
+import { restoreFrom, verify } from '../sim/recovery/backup-restore.js'
 import { put } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
-import { bucketUrl, swapObjects } from '../sim/world/bucket.js'
+import { bucketUrl, readerOf, swapObjects } from '../sim/world/bucket.js'
 import { remedyIn } from './printed.js'
 import { findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
@@ -122,4 +123,24 @@ test('nor is a member with a backup of its own, which has never held the archive
     await cluster.start(name)
   }
   expect(await countMissing(cluster)).toBe(0)
+})
+
+test('a damaged segment is replaced once it is moved out of the backup', async () => {
+  const cluster = await SimulatedCluster.start({ names: ['a'], flags: backup })
+  const { objects } = cluster.bucket
+  for (const key of ['key', 'key2']) {
+    await cluster.advance(settleMs)
+    await put(cluster, 'a', key, 'value')
+  }
+  await cluster.advance(settleMs)
+  const segment = [...objects.keys()].filter((name) => name.endsWith('.seg')).at(-2)
+  await restart(cluster, () => objects.set(segment, Buffer.from(objects.get(segment)).fill(0, 20)))
+  await cluster.advance(settleMs)
+  remedyIn(await remediesOf(cluster, 'a'), 'move the damaged files out of the backup')
+  const problems = (await verify(readerOf(objects))).join()
+  for (const name of objects.keys()) if (problems.includes(name)) objects.delete(name)
+  await cluster.advance(70_000)
+  expect(await findingsOf(cluster, 'a')).toMatchObject([{ id: 'backup-gap' }])
+  const range = { key: Buffer.from('key'), rangeEnd: Buffer.from('kez') }
+  expect((await restoreFrom(readerOf(objects), range)).keys).toEqual(['key', 'key2'])
 })

@@ -326,7 +326,7 @@ groups:
           problem: backup-unrestorable
         annotations:
           summary: The backup would not bring the cluster back{{ range $i, $s := printf "metastore_problem{problem='backup-unrestorable',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`. The member's log has any error. It checks again within 5 minutes.
+          description: Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`, and move the damaged files out of the backup. The member's log has any error. It checks again within 5 minutes.
       - alert: MetastoreBackupGap
         expr: |-
           max by (job, namespace) (metastore_problem{problem="backup-gap"} == 1)
@@ -346,7 +346,7 @@ groups:
           problem: backup-missing
         annotations:
           summary: The backup is gone, or is another one{{ range $i, $s := printf "metastore_problem{problem='backup-missing',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory.
+          description: Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory, and this clears within 10 seconds.
       - alert: MetastoreRecoveryIgnored
         expr: max by (job, namespace) (metastore_problem{problem="recovery-ignored"} == 1)
         for: 1m
