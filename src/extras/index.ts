@@ -79,6 +79,7 @@ function serve(data: OpenedData, { memory, fence, progress, published }: Admitte
       checkBackup: (signal) => fence.checkBackup(signal),
       askAgain: () => fence.askAgain(),
       isUnpublished: () => fence.isUnpublished(store),
+      isIgnored: () => fence.problems.length > 0,
       publish: writerPublication(data, target),
       readOffersIfDue: async (signal) => progress?.readOffersIfDue(target, signal),
     })

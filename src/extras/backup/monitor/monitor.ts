@@ -45,6 +45,8 @@ export interface Recoveries {
   askAgain(): void
   /** Whether this cluster began with a recovery that the backup is not known to have. */
   isUnpublished(): boolean
+  /** Whether the backup has a recovery that did not replace this cluster. Its claim may block a restore. */
+  isIgnored(): boolean
   /** Stores this cluster's recoveries in the backup, unless it has done so. */
   publish(signal: AbortSignal): Promise<void>
   /** Reads the offers of the members that a recovery awaits, if that is due. Never rejects. */
@@ -130,7 +132,7 @@ export class BackupMonitor {
       standing.hasMembers &&
       !standing.isFailing &&
       (standing.timeline !== undefined || data.configuration.restoreIfEmpty)
-    const situation = `${standing.timeline} ${standing.gaps} ${describeVoters(standing.members)}`
+    const situation = `${standing.timeline} ${standing.gaps} ${recoveries.isIgnored()} ${describeVoters(standing.members)}`
     const isStale = canRehearse && !this.#rehearsing && this.#isStale(situation)
     const kept = await this.#keepCurrent(standing, isStale || isLeaderless)
     if (kept === undefined && !isStale && !isLeaderless) return
