@@ -28,7 +28,7 @@ import { baseCheckMs, IntegrityCheck, lossMessages, runCheckMs } from './integri
 import { Lag } from './lag.js'
 import { LogReader } from './log-reader.js'
 import type { RecordCheck } from './record-check.js'
-import { hasForkedFrom, recordLineage, updateAncestry } from './record-lineage.js'
+import { hasForkedFrom, isOfOtherFork, recordLineage, updateAncestry } from './record-lineage.js'
 import { RunWriter } from './run-writer.js'
 import {
   type Bootstrap,
@@ -439,7 +439,7 @@ export class ArchiveWriter {
     const onListed = this.#options.beginListing?.()
     const timelines = await this.#call(2 * timeoutMs, (signal) =>
       findOwnTimelines(target, bootstrap, this.#id, signal, (timeline) =>
-        hasForkedFrom(target, timeline, this.#options.ancestry?.() ?? [], signal),
+        isOfOtherFork(target, timeline, this.#options.ancestry?.() ?? [], signal),
       ),
     )
     await onListed?.(timelines.bases)

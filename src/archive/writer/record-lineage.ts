@@ -101,7 +101,16 @@ export async function hasForkedFrom(
   ancestry: Ancestry,
   signal: AbortSignal,
 ): Promise<boolean> {
-  if (ancestry.length === 0) return false
+  return ancestry.length > 0 && isOfOtherFork(target, timeline, ancestry, signal)
+}
+
+/** Also true for a timeline that a later fork has begun, which a member on an old disk knows nothing of. */
+export async function isOfOtherFork(
+  target: Target,
+  timeline: string,
+  ancestry: Ancestry,
+  signal: AbortSignal,
+): Promise<boolean> {
   const archived = await readAncestry(target, timelineAncestryKey(timeline), signal)
   return archived.at(-1)?.id !== ancestry.at(-1)?.id
 }

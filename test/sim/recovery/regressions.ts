@@ -83,4 +83,10 @@ export const regressions = [
     seed: 1,
     steps: '3 backup auto topics: wait, partition a, restore-archive, wipe a',
   },
+  {
+    fault: 'a member on an old disk writes to the empty timeline of a later fork',
+    seed: 35000274,
+    steps:
+      '1 backup auto topics: force a, blackout, slow-uploads, recover a any, race, start a, old-disk a',
+  },
 ]
