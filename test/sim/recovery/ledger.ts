@@ -188,7 +188,11 @@ export class Ledger {
       disk.prepared.untilMs = [...this.writes.values()].find(
         ({ revision }) => revision === last + 1,
       )?.atMs
-    const isKnown = from === 'local' ? !disk.isWaived : hadBackup
+    // After an empty start, the only timeline that has this revision may be the earlier cluster's.
+    const isAmbiguous = [...this.writes].some(
+      ([key, { revision }]) => revision === last && !source.includes(key),
+    )
+    const isKnown = from === 'local' ? !disk.isWaived : hadBackup && !isAmbiguous
     if (isDone && isKnown) disk.prepared.promised = source
     const unserved = (each: string) => (each !== name && this.disks.get(each).unserved) || []
     const seen = site.names

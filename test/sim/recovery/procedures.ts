@@ -86,6 +86,9 @@ async function restoreFile(stage: Stage): Promise<void> {
   await restoreEach(stage, snapshot.keys, (name, flags) =>
     runFileRestore(site.machine(name), flags, snapshot.bytes, raisedBy),
   )
+  // The backup learns of this restore only from its timeline.
+  const era = oracle.ledger.eras.at(-1)
+  if (era.procedure === 'restore') era.isErased = true
   oracle.records.passOverBackup()
 }
 

@@ -59,6 +59,9 @@ export class RecordOracle {
     const size = Math.min(this.site.names.length, 3)
     for (const topic of topics) {
       const [partitions, replicationFactor] = topic === 'solo' ? [size, 1] : [1, size]
+      // Only a machine's keys can lead a later recovery to a resumed partition, and these no longer have it.
+      for (const [record, { request, era }] of this.appends)
+        if (request.topic === topic && era.recovery) this.#unsaved.add(record)
       await this.#call(name, 'delete', wire.DeleteTopicRequest.create({ name: topic }), 3000)
       const request = wire.CreateTopicRequest.create({ name: topic, partitions, replicationFactor })
       await this.#call(name, 'create', request, 3000)
