@@ -50,6 +50,7 @@ async function force({ site, oracle, operator }: Stage, name: string): Promise<v
     ledger.newcomers.add(each)
   }
   records.passOverBackup()
+  records.forgetImages()
   // The flag applies once, and its hint names this file.
   for (const path of machine.disk.filesUnder(dataDirectory))
     if (path.includes('/forced-')) machine.disk.erase(path)

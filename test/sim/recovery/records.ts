@@ -147,6 +147,11 @@ export class RecordOracle {
     for (const name of this.site.names) this.#images.set(name, this.#disks.get(name) ?? new Map())
   }
 
+  /** A forced start restarts the partitions, which rules out the replicas on every earlier image. */
+  forgetImages(): void {
+    for (const name of this.#images.keys()) this.#images.set(name, new Map())
+  }
+
   /** Raft does not survive a replica that takes back what it has acknowledged. */
   revert(name: string): void {
     const before = this.#everHeld.get(name) ?? []
