@@ -3,6 +3,7 @@ import { addUsers } from './access.js'
 import { checkBackup } from './backup-rules.js'
 import { Operator } from './operator.js'
 import { Oracle } from './oracle.js'
+import { startPrograms } from './programs/index.js'
 import { drawScenario, parseScenario, type Scenario } from './scenario.js'
 import { Site } from './site.js'
 import type { Stage } from './step.js'
@@ -22,7 +23,7 @@ async function play(seed: number, scenario: Scenario, note = (_: string) => {}) 
   const { importKey } = crypto.subtle
   crypto.subtle.importKey = () => Promise.reject(new DOMException('simulated', 'NotSupportedError'))
   try {
-    await perform(stage, scenario)
+    await perform(stage, scenario, seed)
   } catch (error) {
     oracle.violations.set('the run fails', error.stack)
   } finally {
@@ -31,7 +32,7 @@ async function play(seed: number, scenario: Scenario, note = (_: string) => {}) 
   return oracle.violations
 }
 
-async function perform(stage: Stage, scenario: Scenario): Promise<void> {
+async function perform(stage: Stage, scenario: Scenario, seed: number): Promise<void> {
   const { site, oracle, operator } = stage
   for (const name of site.names) site.launch(name)
   await site.settle(30_000)
@@ -43,6 +44,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
     await site.wait(1200)
     await site.backup.audit()
   }
+  const programs = await startPrograms(stage, seed)
   for (const step of ['save', ...scenario.steps]) {
     site.note(step)
     if (site.has('topics')) await site.backup.audit()
@@ -58,6 +60,7 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
     oracle.ledger.noteStops()
     await site.settle()
     await oracle.observe()
+    for (const program of programs) await program.afterStep()
     await checkBackup(stage)
   }
   site.note('the faults stop')
@@ -65,4 +68,5 @@ async function perform(stage: Stage, scenario: Scenario): Promise<void> {
   site.setBackupAccess('working')
   for (const name of site.names) site.machine(name).disk.capacityBytes = Infinity
   await operator.finish()
+  for (const program of programs) await program.finish()
 }

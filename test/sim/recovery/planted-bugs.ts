@@ -16,6 +16,7 @@ import { DataCopies } from '../../../src/member/data-directory/data-copies.js'
 import * as sources from '../../../src/topics/controller/recovery/choose-source.js'
 import type { ExplorerBug } from '../run/exploration.js'
 import { backupBugs } from './backup-bugs.js'
+import { programBugs } from './programs/index.js'
 import { volumeBugs } from './volume-bugs.js'
 
 /** One for each rule. Most replace a module's function, which only Vitest can do. */
@@ -118,6 +119,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
   },
   ...backupBugs,
   ...volumeBugs,
+  ...programBugs,
 ]
 
 function recordInSource(): Disposable {

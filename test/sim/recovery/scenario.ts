@@ -20,6 +20,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (below(3) === 0) chosen.push('wal')
   if (seed % 4 === 0) chosen.push('users')
   if (seed % 3 === 0) chosen.push('topics')
+  if (seed % 5 < 2) chosen.push('programs')
   // The members that are left if every `grow` and `shrink` succeeds.
   let names = machineNames.slice(0, size)
   const one = () => pick(names)

@@ -17,8 +17,8 @@ import {
 import type { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile, writtenRange } from './backup.js'
 
-/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, and topics. */
-export const features = ['backup', 'keys', 'auto', 'wal', 'users', 'topics'] as const
+/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, topics, and connected programs. */
+export const features = ['backup', 'keys', 'auto', 'wal', 'users', 'topics', 'programs'] as const
 export type Feature = (typeof features)[number]
 
 export interface Setup {

@@ -1,0 +1,3 @@
+import type { ExplorerBug } from '../../run/exploration.js'
+
+export const clockBugs: readonly ExplorerBug[] = []
