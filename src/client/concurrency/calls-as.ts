@@ -2,7 +2,7 @@ import type { Caller } from '../../base/caller.js'
 import type { CallOptions, StoreCalls } from './store-calls.js'
 
 type LocalStore = {
-  readonly [Name in Exclude<keyof StoreCalls, 'admission' | 'urgentRange'>]: (
+  readonly [Name in Exclude<keyof StoreCalls, 'admission' | 'urgentRange' | 'keepRevoked'>]: (
     request: Parameters<StoreCalls[Name]>[0],
     options: { readonly caller: Caller },
   ) => ReturnType<StoreCalls[Name]>

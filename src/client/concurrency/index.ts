@@ -5,6 +5,7 @@ export { Ownership, type OwnershipOptions, type WaitObserver } from './ownership
 export { readPages } from './pages.js'
 export { dequeue, proclaim, type QueueKey, readFirst, watchFirst } from './queue.js'
 export { isWorthRetrying, Retries, type RetryOptions, type RetryPolicy } from './retries.js'
+export { RevokedLeases } from './revoked-leases.js'
 export { awaitBriefly, awaitCleanup, defaultTtlSeconds, Session } from './session.js'
 export { SingleStreamWatch } from './single-stream-watch.js'
 export type { CallOptions, StoreCalls, WatchControl, WatchListener } from './store-calls.js'

@@ -1,15 +1,22 @@
 import { abortable, readCanceledError, withLinkedSource } from '../../base/async/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
-import type { KeyValue, ResponseHeader, TxnRequest, TxnResponse } from '../../wire/index.js'
+import {
+  isAtRevision,
+  type KeyValue,
+  putOp,
+  type ResponseHeader,
+  type TxnRequest,
+  type TxnResponse,
+} from '../../wire/index.js'
 import {
   enqueue,
   enqueueIfEmpty,
   proclaim,
   type QueueKey,
-  txnIfQueued,
-  waitUntilDeleted,
+  txnIfFirst,
   waitUntilFirst,
+  waitUntilNotFirst,
 } from './queue.js'
 import { Retries, type RetryOptions } from './retries.js'
 import { awaitCleanup, Session, type SessionOptions } from './session.js'
@@ -23,7 +30,8 @@ export interface WaitObserver {
   waitsFor(predecessor: KeyValue): void
 }
 
-const deletedMessage = 'the lock or election key was deleted, or its lease expired'
+const lostMessage =
+  'the lock or election key was deleted, or its lease expired, or a recovery undid its acquisition'
 
 export interface OwnershipOptions extends SessionOptions, RetryOptions {
   readonly name: Buffer
@@ -37,6 +45,8 @@ export class Ownership {
   readonly #calls: StoreCalls
   readonly #session: Session
   readonly #own: QueueKey
+  /** The last acknowledged {@link proclaim}. */
+  #proclaimed: { readonly value: Buffer; readonly revision: number } | undefined
 
   private constructor(options: OwnershipOptions, session: Session, own: QueueKey) {
     this.#calls = options.calls
@@ -107,8 +117,10 @@ export class Ownership {
    * Updates the key's value.
    * @throws MetastoreError `not-elected` if ownership was lost
    */
-  proclaim(value: Buffer, options?: CallOptions): Promise<ResponseHeader | undefined> {
-    return proclaim(this.#calls, this.#own, value, options)
+  async proclaim(value: Buffer, options?: CallOptions): Promise<ResponseHeader | undefined> {
+    const header = await proclaim(this.#calls, this.#own, value, options)
+    this.#proclaimed = { value, revision: header?.revision ?? 0 }
+    return header
   }
 
   /** @throws MetastoreError `session-expired` if ownership was lost or released */
@@ -127,10 +139,10 @@ export class Ownership {
     options: CallOptions,
   ): Promise<TxnResponse> {
     this.checkHeld()
-    const response = await txnIfQueued(calls, this.#own, request, options)
+    const response = await txnIfFirst(calls, this.#own, request, options)
     if (response !== undefined) return response
     // Another client may be connected to another cluster, which never had the key.
-    if (calls === this.#calls) this.#session.lose(deletedMessage)
+    if (calls === this.#calls) this.#session.lose(lostMessage)
     throw this.#notHeldError()
   }
 
@@ -144,16 +156,33 @@ export class Ownership {
     return new MetastoreError('session-expired', message)
   }
 
-  /** Another client can delete the key while the lease is still alive. */
+  /** The lease can outlive the ownership: another client deletes the key, or a recovery loses writes. */
   async #watchKey({ clock }: RetryOptions): Promise<void> {
     const signal = this.#session.ended
-    const retries = new Retries({ clock }, signal)
+    // Even a denial can pass, as when a recovery has taken the permissions back.
+    const mayRetry = (error: unknown): boolean => !hasCode(error, 'client-closed', 'server-stopped')
+    const onFirst = (stored: KeyValue): Promise<void> => this.#repeatLostProclaim(stored)
     try {
-      await retries.run(() => waitUntilDeleted(this.#calls, this.#own, { signal }))
-      this.#session.lose(deletedMessage)
+      await new Retries({ clock, mayRetry }, signal).run(() =>
+        waitUntilNotFirst(this.#calls, this.#own, { signal }, onFirst),
+      )
+      this.#session.lose(lostMessage)
     } catch {
-      // After a final error, lease expiry still detects the loss.
+      // The session has ended, or will expire because its client is closed.
     }
+  }
+
+  /** Writes the proclaimed value again if a recovery has undone it, unless a newer one comes first. */
+  async #repeatLostProclaim(stored: KeyValue): Promise<void> {
+    if (this.#proclaimed === undefined) return
+    const { value, revision } = this.#proclaimed
+    if (stored.modRevision >= revision || stored.value.equals(value)) return
+    const { key, lease } = this.#own
+    const request = {
+      compare: [isAtRevision(key, stored.modRevision)],
+      success: [putOp({ key, value, lease })],
+    }
+    await this.#calls.txn(request, { signal: this.#session.ended })
   }
 }
 

@@ -2,11 +2,13 @@ import { type CancelSignal, readCanceledError } from '../../base/async/cancel-si
 import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
+  CompareResult,
   deleteOp,
   FilterType,
   isCreatedAt,
   type KeyValue,
   putOp,
+  type RangeRequest,
   type ResponseHeader,
   rangeOp,
   SortOrder,
@@ -117,16 +119,22 @@ export async function waitUntilFirst(
   }
 }
 
-/** Resolves when the key has left its queue. */
-export async function waitUntilDeleted(
+/**
+ * Resolves when a key that was first no longer is: it was deleted, or a recovery has brought back
+ * an older key. Passes the key to `onFirst` after each read that finds it first.
+ */
+export async function waitUntilNotFirst(
   calls: StoreCalls,
-  { key, createRevision }: QueueKey,
-  { signal }: CallOptions = {},
+  own: QueueKey,
+  { signal }: CallOptions,
+  onFirst: (stored: KeyValue) => Promise<void>,
 ): Promise<void> {
   for (;;) {
-    const { header, kvs } = await readUrgently(calls, { key, keysOnly: true }, { signal })
-    if (kvs[0]?.createRevision !== createRevision) return
-    await deletionOf(calls, key, (header?.revision ?? 0) + 1, signal)
+    const { header, kvs } = await readUrgently(calls, firstUpTo(own), { signal })
+    const [first] = kvs
+    if (!isOwn(first, own)) return
+    await onFirst(first)
+    await deletionOf(calls, own.key, (header?.revision ?? 0) + 1, signal)
   }
 }
 
@@ -151,24 +159,42 @@ export async function proclaim(
 }
 
 /**
- * Adds the condition that the key is still in its queue to a transaction without a failure branch.
+ * Adds the condition that the key is still first to a transaction without a failure branch.
  * Returns undefined if it is not.
  */
-export async function txnIfQueued(
+export async function txnIfFirst(
   calls: StoreCalls,
-  { key, createRevision }: QueueKey,
+  own: QueueKey,
   { compare, success }: Pick<TxnRequest, 'compare' | 'success'>,
   options: CallOptions,
 ): Promise<TxnResponse | undefined> {
-  const request = {
-    compare: [isCreatedAt(key, createRevision), ...compare],
-    success,
-    // Tells which comparison failed.
-    failure: [rangeOp({ key, keysOnly: true })],
+  const { name, key, createRevision } = own
+  const exists = isCreatedAt(key, createRevision)
+  const noneIsOlder = {
+    ...isCreatedAt(key, createRevision - 1),
+    ...queueRange(name),
+    result: CompareResult.GREATER,
   }
-  const response = await calls.txn(request, options)
-  const found = response.responses[0]?.responseRange?.kvs[0]
-  return response.succeeded || found?.createRevision === createRevision ? response : undefined
+  // Tells which comparison failed.
+  const failure = [rangeOp({ ...firstUpTo(own), keysOnly: true })]
+  const send = (...fence: TxnRequest['compare']): Promise<TxnResponse> =>
+    calls.txn({ compare: [...fence, ...compare], success, failure }, options)
+  const response = await send(exists, noneIsOlder).catch((error: unknown) => {
+    // The fence is documented to take only one of the caller's operations.
+    if (hasCode(error, 'too-many-operations')) return send(exists)
+    throw error
+  })
+  const first = response.responses[0]?.responseRange?.kvs[0]
+  return response.succeeded || isOwn(first, own) ? response : undefined
+}
+
+/** Reads the first key of the queue, unless it is newer than `own`. */
+function firstUpTo({ name, createRevision }: QueueKey): Partial<RangeRequest> {
+  return { ...queueRange(name), ...oldest, limit: 1, maxCreateRevision: createRevision }
+}
+
+function isOwn(stored: KeyValue | undefined, own: QueueKey): stored is KeyValue {
+  return stored?.createRevision === own.createRevision && stored.key.equals(own.key)
 }
 
 /** Deletes a key from its queue, if it still exists. */

@@ -136,6 +136,7 @@ export class Session {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#stop()
+    this.#calls.keepRevoked?.(this.lease)
     const revoke = () => this.#calls.leaseRevoke({ id: this.lease })
     try {
       await revoke()

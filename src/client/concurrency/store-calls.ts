@@ -82,6 +82,8 @@ export interface StoreCalls {
     request: Partial<LeaseRevokeRequest>,
     options?: CallOptions,
   ): Promise<LeaseRevokeResponse>
+  /** For stores that outlive their server: revokes the lease again if a recovery brings it back. */
+  keepRevoked?(lease: bigint): void
   leaseKeepAlive(
     request: Partial<LeaseKeepAliveRequest>,
     options?: CallOptions,

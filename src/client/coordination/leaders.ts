@@ -14,7 +14,7 @@ export async function* watchLeaders(
   while (!signal.aborted) {
     try {
       for await (const { keyValue } of watchFirst(connection.calls, name, { signal })) {
-        if (last?.modRevision === keyValue.modRevision && last.key.equals(keyValue.key)) continue
+        if (last !== undefined && isSameVersion(last, keyValue)) continue
         last = keyValue
         yield keyValue
       }
@@ -22,4 +22,9 @@ export async function* watchLeaders(
       await retries.after(error)
     }
   }
+}
+
+/** A restore that does not raise the revision can reuse it for another value. */
+function isSameVersion(a: KeyValue, b: KeyValue): boolean {
+  return a.modRevision === b.modRevision && a.key.equals(b.key) && a.value.equals(b.value)
 }

@@ -27,14 +27,16 @@ export class RegisteredKey {
   readonly #options: RegisteredKeyOptions
   /** The current session, and a lost one for as long as the key is still attached to it. */
   readonly #sessions = new Set<Session>()
+  /** The revision of our last known write. Only a recovery takes the key back before it. */
+  #writtenAt = 0
 
   constructor(options: RegisteredKeyOptions) {
     this.#options = options
   }
 
   /**
-   * Makes the key hold `value` under a live lease. A key that another client wrote is left alone
-   * unless `takesOver` is set. It reads before it writes, so it is safe
+   * Makes the key hold `value` under a live lease. A key that another client has written since our
+   * last write is left alone unless `takesOver` is set. It reads before it writes, so it is safe
    * to repeat after an unknown outcome. Must not be called concurrently.
    * @param onMissing Called if the key does not exist, ahead of the write, which may take long.
    */
@@ -52,16 +54,19 @@ export class RegisteredKey {
       const holder = [...this.#sessions].find(({ lease }) => lease === stored?.lease)
       this.#dropLost(holder)
       const readRevision = header?.revision ?? 0
-      if (stored !== undefined && holder === undefined && !takesOver) {
+      const isNewer = stored !== undefined && stored.modRevision > this.#writtenAt
+      if (isNewer && holder === undefined && !takesOver) {
         return { revision: readRevision, session: undefined }
       }
       const session = await this.#liveSession(signal)
       if (holder === session && stored?.value.equals(value)) {
+        this.#writtenAt = stored.modRevision
         return { revision: readRevision, session }
       }
       const expected = takesOver ? undefined : (stored?.modRevision ?? 0)
       const revision = await this.#write(session, value, expected, signal)
       if (revision === undefined) continue
+      this.#writtenAt = revision
       this.#dropLost(session)
       return { revision, session }
     }

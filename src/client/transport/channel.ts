@@ -52,6 +52,8 @@ export interface ChannelOptions extends DialerOptions {
   readonly firstContactTimeoutMs: number
   /** Whether that timeout is only a default, which starts once the names are resolved. */
   readonly waitsForLookup?: boolean
+  /** Called when the current connection is lost or left. */
+  readonly onDisconnect?: () => void
 }
 
 /** Chooses one of several servers, connects to it on first use, and logs in. */
@@ -200,7 +202,9 @@ export class Channel {
   retire(connection: ServerConnection): void {
     this.#hasRetired = true
     connection.close()
-    if (this.#current === connection) this.#current = undefined
+    if (this.#current !== connection) return
+    this.#current = undefined
+    this.#options.onDisconnect?.()
   }
 
   /** Idempotent. */
@@ -246,6 +250,7 @@ export class Channel {
     this.#lastMove = { atMs: this.#options.clock.nowMs(), probeTimeoutMs }
     previous.close()
     previous.abandonReads()
+    this.#options.onDisconnect?.()
   }
 
   /** Grows with each move in a row, so that a read that stalls every server still finishes. */

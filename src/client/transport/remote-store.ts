@@ -27,12 +27,13 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../../wire/index.js'
-import type {
-  CallOptions,
-  PriorityOptions,
-  StoreCalls,
-  WatchControl,
-  WatchListener,
+import {
+  type CallOptions,
+  type PriorityOptions,
+  RevokedLeases,
+  type StoreCalls,
+  type WatchControl,
+  type WatchListener,
 } from '../concurrency/index.js'
 import {
   Channel,
@@ -88,6 +89,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   /** A stream delivers in order, so a backlog on the other one would hide the loss of a lock. */
   readonly #urgentWatches: WatchStream
   readonly #keepAlives: KeepAliveStream
+  readonly #revoked: RevokedLeases
 
   constructor(options: RemoteStoreOptions) {
     this.endpoints = options.endpoints
@@ -96,7 +98,8 @@ export class RemoteStore implements StoreCalls, Rpc {
     this.#clock = options.clock
     this.#timeoutMs = options.timeoutMs
     this.#credentials = credentialsOf(options)
-    this.#channel = new Channel(options)
+    this.#revoked = new RevokedLeases(this, options.clock)
+    this.#channel = new Channel({ ...options, onDisconnect: () => this.#revoked.recheck() })
     this.#keepAlives = new KeepAliveStream(options.clock)
     const watchOptions: WatchStreamOptions = {
       channel: this.#channel,
@@ -160,6 +163,10 @@ export class RemoteStore implements StoreCalls, Rpc {
     const revocation = this.#call(LeaseService.leaseRevoke, request, retried, writeCanceledError)
     this.#onRevoke?.(revocation)
     return revocation
+  }
+
+  keepRevoked(lease: bigint): void {
+    this.#revoked.add(lease)
   }
 
   /** Renews once. Unlike other requests, it does not wait for watches to be created. */
