@@ -426,10 +426,12 @@ export class ReplicatedStore implements Store {
     return this.#parts.earlyCompactor?.historySeconds
   }
 
-  /** Whether the store is empty, or holds only a backup that was restored without its history. */
+  /** Whether the store is empty, or holds only a backup that was restored with a raised revision. */
   isNew(restoredRevision: number): boolean {
     const { revision, compactedRevision, gaps } = this.#parts.state.keyValues
-    return gaps.lastWritten(revision) <= Math.max(1, Math.min(compactedRevision, restoredRevision))
+    // The restore's own updates can take one revision after the gap.
+    const raised = gaps.skips(restoredRevision - 2) ? restoredRevision : compactedRevision
+    return gaps.lastWritten(revision) <= Math.max(1, Math.min(raised, restoredRevision))
   }
 
   memoryStatus(): MemoryStatus {

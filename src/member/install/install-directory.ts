@@ -29,6 +29,8 @@ export interface LoadedArchive {
   /** When the topic records were saved, if there are any. */
   readonly recordsTime: string | undefined
   readonly warnings: readonly string[]
+  /** What to do about clients, since nothing shows whether the backup had every write. */
+  readonly advice: readonly string[]
 }
 
 export interface InstallExtras extends ImportExtras {
@@ -88,11 +90,13 @@ async function restore(
   invariant(source !== undefined, 'a restore has an archive')
   const timeline = source.timeline.id
   const request = { ...options, ...source, configuration, environment, timeline, signal }
-  const { warnings, ...fields } = await restoreArchive(request).catch((error: unknown) => {
+  const { warnings, advice, ...fields } = await restoreArchive(request).catch((error: unknown) => {
     const isFinal = error instanceof MetastoreError && error.code !== 'backup-unreachable'
     throw isFinal ? restoreError(error) : error
   })
   const location = source.target.locate()
   logger.warn('restored the cluster from its backup', { location, ...fields })
   for (const warning of warnings) logger.warn('the restore is incomplete', { warning })
+  for (const hint of advice)
+    logger.warn('any writes that had not reached the backup are lost', { hint })
 }

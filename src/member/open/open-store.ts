@@ -24,8 +24,7 @@ import { corruptError } from '../report/corruption-check.js'
 import { logMemoryWarning } from '../report/memory-warnings.js'
 import type { IdentifiedStartup } from '../startup.js'
 import { mayBeForced } from '../startup.js'
-import { availableMemory } from './available-memory.js'
-import { automaticRowCacheBytes } from './row-cache-size.js'
+import { availableMemory, memoryLimitsOf } from './available-memory.js'
 
 export interface MemberStoreOptions extends IdentifiedStartup {
   /** Location of the log and snapshots. Undefined if nothing is persisted. */
@@ -49,8 +48,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const engine = await openEngine(options, offset)
   const warnings = new RateLimitedLogger(logger, clock)
   const log = new ClusterLog(logger)
-  const rowCacheBytes =
-    configuration.rowCacheBytes ?? automaticRowCacheBytes(availableMemory(options), identity.engine)
+  const { rowCacheBytes } = memoryLimitsOf(options, identity.engine)
   const isSeeding = (options.recovery?.seed?.stage ?? 'done') !== 'done'
   // An option or limit that is not set here gets the configuration field of the same name.
   return openStore({
@@ -124,9 +122,9 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
 }
 
 function memoryOptionsOf(options: MemberStoreOptions, rowCacheBytes: number): MemoryOptions {
-  const { logger, heapBytes = Number.POSITIVE_INFINITY } = options.environment
+  const { logger } = options.environment
   return {
-    limits: () => ({ availableBytes: availableMemory(options), heapBytes, rowCacheBytes }),
+    limits: () => ({ ...memoryLimitsOf(options, options.identity.engine), rowCacheBytes }),
     onWarning: (warning, status) => logMemoryWarning(logger, warning, status),
   }
 }

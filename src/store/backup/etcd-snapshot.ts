@@ -425,18 +425,22 @@ function decodeRevision(key: Buffer): Omit<Change, 'keyValue'> {
 }
 
 /**
- * Bumps the revision and marks all history compacted, so clients cannot confuse new revisions with
- * those the old cluster wrote after the snapshot. Like etcd, adds a change with an empty key at
- * that revision.
+ * Bumps the revision, so clients cannot confuse new revisions with those the old cluster wrote after
+ * the snapshot. Like etcd, adds a change with an empty key at that revision, and by default marks
+ * all history compacted. If any is kept, that change records a gap.
  */
-export function raiseRevision(contents: StateContents, revision: number): StateContents {
+export function raiseRevision(
+  contents: StateContents,
+  revision: number,
+  compactedRevision = revision,
+): StateContents {
   const fields = { key: emptyBuffer, value: emptyBuffer, lease: 0n }
   const keyValue = KeyValue.of({ ...fields, createRevision: 0, modRevision: 0, version: 0 })
   return {
     alarms: contents.alarms,
     auth: contents.auth,
     prefixOwner: contents.prefixOwner,
-    compactedRevision: revision,
+    compactedRevision,
     leases: () => contents.leases(),
     async *revisionInfos() {
       yield* contents.revisionInfos?.() ?? []

@@ -34,6 +34,7 @@ import {
 } from './rows/rows.js'
 import { TableCensus, type TableSizes } from './rows/table-census.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
+import { type Usage, usageAt } from './space.js'
 import type { Pause } from './steps.js'
 import { leaseOf } from './stored-state.js'
 import { AlarmTable } from './tables/alarm-table.js'
@@ -62,6 +63,8 @@ export interface StateContents {
   readonly prefixOwner?: PrefixOwner | undefined
   /** The ancestry row, which no backup contains, if the restored cluster keeps it. */
   readonly ancestry?: PublishMember | undefined
+  /** Chooses a later compacted revision once a restore knows the size of the history. */
+  readonly chooseCompaction?: ((usageAt: (revision: number) => Usage) => number) | undefined
   /** Ordered by unsigned ID. */
   leases(): AsyncIterable<readonly Lease[]>
   /** All uncompacted changes, in order. The last one has the current revision. */
@@ -212,7 +215,7 @@ export async function loadContents(
   const infos = new RestoredInfo(engine, contents.revisionInfos?.())
   const keys = new KeyIndex()
   try {
-    const batches = restoredRows(new Stage(engine), contents, infos, position, keys)
+    const batches = restoredRows(engine, contents, infos, position, keys)
     await bulkLoad(engine, batches, enginePosition)
   } finally {
     await infos.close()
@@ -222,19 +225,20 @@ export async function loadContents(
 
 /** Converts a backup to batches of rows, and adds its changes to `keys`. */
 async function* restoredRows(
-  stage: Stage,
+  engine: Engine,
   contents: StateContents,
   infos: RestoredInfo,
   { index, term }: LogPosition,
   keys: KeyIndex,
 ): AsyncGenerator<RowChanges, void> {
+  const stage = new Stage(engine)
   const meter = new BatchMeter()
   const takeBatch = () => {
     infos.commit(stage)
     return stage.take()
   }
   const prefix = new RestoredPrefix()
-  const { compactedRevision } = contents
+  let { compactedRevision } = contents
   let gaps = new RevisionGaps()
   // An empty store is at revision 1.
   let revision = 1
@@ -242,7 +246,7 @@ async function* restoredRows(
     for (const { main, sub, isDeletion, keyValue, isStored } of changes) {
       const { key } = keyValue
       if (isMarkerKey(key) && main > compactedRevision) {
-        gaps = gaps.with({ last: revision, next: main, index: 0 })
+        gaps = gaps.with({ last: Math.max(revision, compactedRevision), next: main, index: 0 })
       }
       revision = main
       const stored = isDeletion ? tombstoneOf(key) : keyValue
@@ -254,13 +258,18 @@ async function* restoredRows(
     }
     await infos.add(changes)
   }
+  let size = 0
   for await (const leases of contents.leases()) {
+    size += leases.length
     for (const lease of leases) {
       const value = encodeLease(lease)
       stage.set(leaseRow(lease.id), value)
       if (meter.fills(value.length)) yield takeBatch()
     }
   }
+  compactedRevision =
+    contents.chooseCompaction?.((at) => usageAt(keys, { size }, at, engine.kind)) ??
+    compactedRevision
   const alarms = new AlarmTable()
   for (const alarm of contents.alarms) alarms.raise(stage, alarm)
   // This table only writes rows, so it needs no lease keys.

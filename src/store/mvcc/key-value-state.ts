@@ -243,8 +243,8 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     return this.usageAt(this.compactedRevision).footprint
   }
 
-  usageAt(revision: number): Usage {
-    return usageAt(this.#index, this.leases, revision, this.#engine.kind)
+  usageAt(revision: number, engine: Engine['kind'] = this.#engine.kind): Usage {
+    return usageAt(this.#index, this.leases, revision, engine)
   }
 
   get appliedIndex(): number {

@@ -13,7 +13,7 @@ export const leaseBytes = 64
  */
 export function storedBytes(
   { liveBytes, past }: KeyIndex,
-  leases: LeaseTable,
+  leases: Pick<LeaseTable, 'size'>,
   compactedRevision: number,
 ): number {
   const replacedBytes = past.replacedBytes - past.replacedBytesAt(compactedRevision)
@@ -34,7 +34,7 @@ const rowOverheadBytes = 64
 /** What the data would take after a compaction to `revision`. Takes O(log n). */
 export function usageAt(
   index: KeyIndex,
-  leases: LeaseTable,
+  leases: Pick<LeaseTable, 'size'>,
   revision: number,
   engine: Engine['kind'],
 ): Usage {

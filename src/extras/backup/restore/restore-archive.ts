@@ -12,8 +12,10 @@ import {
 import type { Target } from '../../../archive/target/index.js'
 import { type CreateDirectories, installData } from '../../../member/data-directory/install.js'
 import type { MemberIdentity } from '../../../member/data-directory/member-identity.js'
-import type { KeyValueState, StateContents } from '../../../store/mvcc/index.js'
+import type { CapturedContents, KeyValueState, StateContents } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
+import { earliest, fits, type MemberRoom, trustedFrom } from './kept-history.js'
+import { measureRoom } from './member-room.js'
 import { checkedTarget, type Restored, type RestoreOptions, restore } from './restore.js'
 import { contentsToRestore } from './restore-contents.js'
 import { type ParentOptions, recordParent } from './restore-parent.js'
@@ -63,6 +65,11 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
     onProgress: (done: number, total: number) => onProgress('replaying', done, total),
   }
   const { plan } = planned
+  const recordsBytes = () => savedRecordsBytes(target, planned, signal)
+  // A failure here only loosens an estimate. The restore itself reports what it cannot read.
+  const keptBytes = options.isLoader ? await recordsBytes().catch(() => 0) : 0
+  const measureOwnRoom = () => measureRoom(options, location, keptBytes)
+  const roomBefore = await measureOwnRoom()
   const load = (create: CreateDirectories, scratch: string) =>
     withWorkspace(options.environment.disk, scratch, async (workspace, handOver) => {
       let baseTopics = new SavedTopics(new Map(), new Map())
@@ -72,8 +79,9 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
       const replayed = await replayPlan({ target, workspace, plan, signal, onLoaded, ...progress })
       const uncertain = await describeUncertainty(target, replayed, signal)
       const spill = identity.engine === 'level' ? handOver() : undefined
+      const rooms = { before: roomBefore, after: await measureOwnRoom() }
       const restored = await restoreReplayed(
-        { planned, replayed, baseTopics, spill },
+        { planned, replayed, baseTopics, spill, rooms },
         identity,
         create,
         options,
@@ -90,7 +98,7 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
     })
   const measure = async () => ({
     peakBytes: await estimatePeakBytes(target, plan, signal),
-    recordsBytes: await savedRecordsBytes(target, planned, signal),
+    recordsBytes: await recordsBytes(),
   })
   return installData(location, load, options).catch(explainSpace(location, measure))
 }
@@ -164,14 +172,32 @@ interface FinishedReplay {
   readonly replayed: Replayed
   readonly baseTopics: SavedTopics
   readonly spill: Spill | undefined
+  /** Before and after the replay took its share of the disk. */
+  readonly rooms: { readonly before: MemberRoom; readonly after: MemberRoom }
+}
+
+/** The revision at which a loader compacts the history, or undefined if no watch may resume. */
+async function keptHistoryOf(
+  { replayed: { state, plan, revision }, rooms }: FinishedReplay,
+  captured: CapturedContents,
+  { otherCopies }: ArchiveRestoreOptions,
+): Promise<number | undefined> {
+  const { timeline } = plan
+  const first = await trustedFrom(captured, revision, otherCopies?.({ timeline, revision }) ?? [])
+  if (first === undefined) return undefined
+  const fitsIn = (room: MemberRoom, at: number) => fits(state.usageAt(at, room.engine), room)
+  if (fitsIn(rooms.before, captured.compactedRevision)) return first
+  // What is dropped may stay on the disk until the member has compacted its tables.
+  return earliest(first, revision, (at) => fitsIn(rooms.after, at))
 }
 
 async function restoreReplayed(
-  { planned, replayed, baseTopics, spill }: FinishedReplay,
+  finished: FinishedReplay,
   identity: MemberIdentity,
   create: CreateDirectories,
   options: ArchiveRestoreOptions,
 ): Promise<Omit<RestoredArchive, 'planned' | 'replayed'>> {
+  const { planned, replayed, baseTopics, spill } = finished
   const { state } = replayed
   const { target, signal, raisedBy, isLoader } = options
   const pause = async () => signal?.throwIfAborted()
@@ -180,13 +206,10 @@ async function restoreReplayed(
   try {
     let step: 'scanning' | 'restoring' = 'scanning'
     const onRead = (changes: number) => options.onProgress(step, changes, captured.known.changes)
-    const source = await contentsToRestore({
-      state,
-      captured,
-      keepsHistory: raisedBy === 0,
-      spill,
-      onRead,
-    })
+    const kept = isLoader ? await keptHistoryOf(finished, captured, options) : undefined
+    const history = kept === undefined ? undefined : () => kept
+    const keptFrom = raisedBy === 0 ? captured.compactedRevision : kept
+    const source = await contentsToRestore({ state, captured, keptFrom, spill, onRead })
     const topics = await SavedTopics.readForRestore(source.contents)
     const untilMs = topics.count > 0 ? await lastMomentOf(target, replayed, signal) : undefined
     const request = { target, planned, replayed, baseTopics, topics, untilMs, signal }
@@ -200,7 +223,7 @@ async function restoreReplayed(
     const timeline = unforkedId(replayed.plan.timeline)
     const holds = options.holdsPartitions ? 'all' : isLoader ? 'held' : 'none'
     const restored = await restore(
-      { ...source, topics, records, usedRevision, timeline, holds, untilMs },
+      { ...source, history, topics, records, usedRevision, timeline, holds, untilMs },
       derived,
       create,
       {

@@ -6,6 +6,7 @@ import {
 } from '../../../archive/format/index.js'
 import { isTargetUnavailable } from '../../../archive/target/index.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { lostWriteWarnings } from '../../../domain/recovery-warnings.js'
 import { withManualRestore } from '../../../member/errors.js'
 import type {
   ArchiveLoadOptions,
@@ -49,10 +50,12 @@ export async function restoreLatest(options: ArchiveLoadOptions): Promise<Loaded
     ...damagedBaseWarnings(restored),
     ...newerSnapshotWarnings(restored, options.target),
     ...restored.warnings,
+    ...restored.historyWarnings,
     ...restored.missingRecords,
   ]
   const [restoredTime, recordsTime] = [timeMs, recordsMs].map((ms) =>
     ms ? new Date(ms).toISOString() : undefined,
   )
-  return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings }
+  const advice = lostWriteWarnings(restored.leases > 0)
+  return { timeline, restoredRevision: revision, restoredTime, recordsTime, warnings, advice }
 }

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path'
-import { raisedRevision } from '../../../archive/format/index.js'
+import { raisedRevision, type Timeline } from '../../../archive/format/index.js'
 import type { Spill } from '../../../archive/replay/index.js'
 import { type FileSystem, readingFile } from '../../../base/disk/file-system.js'
 import { systemCodeOf } from '../../../base/disk/io-errors.js'
@@ -44,6 +44,8 @@ import {
   SavedTopics,
 } from '../../../topics/backup/index.js'
 import type { RevisionInfo } from '../../../wire/index.js'
+import { earliest, fits, type OtherCopy, trustedFrom } from './kept-history.js'
+import { measureRoom } from './member-room.js'
 import {
   type FoundRecords,
   findRecords,
@@ -85,17 +87,31 @@ export function nameFile(path: string): (error: unknown) => never {
   }
 }
 
+/** What identifies a source: an archive's timeline, or the members in a file. */
+export type Origin = { readonly revision: number } & (
+  | { readonly timeline: Timeline }
+  | { readonly memberIds: readonly bigint[] }
+)
+
 export interface RestoreOptions extends InstallOptions {
-  readonly environment: Pick<MemberEnvironment, 'clock' | 'disk' | 'random'>
+  readonly environment: Pick<
+    MemberEnvironment,
+    'clock' | 'disk' | 'random' | 'heapBytes' | 'memoryBytes'
+  >
   readonly configuration: MemberConfiguration
   /** Default: derived from the configuration. */
   readonly identity?: MemberIdentity
-  /** Whether only this member is restored, and the others receive the data through Raft. */
+  /**
+   * Whether only this member is restored, and the others receive the data through Raft. The cluster
+   * then continues for its clients, so it keeps as much history as fits.
+   */
   readonly isLoader?: boolean | undefined
   /** The last known Raft term, which the restore raises. Default: the snapshot's. */
   readonly term?: number | undefined
   /** What members are known to have reached beyond the source. The restore continues above it. */
   readonly highest?: { readonly revision: number; readonly term: number } | undefined
+  /** For a loader, the other known copies of the data, given what identifies the source. */
+  readonly otherCopies?: ((source: Origin) => readonly OtherCopy[]) | undefined
   /** The encoded ancestry to keep. Needs a raised revision. */
   readonly ancestry?: string | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
@@ -109,6 +125,8 @@ export interface Restored {
   readonly revision: number
   /** How far `revision` was raised. */
   readonly addedRevisions: number
+  /** Says if a loader has left out history that its source has. */
+  readonly historyWarnings: readonly string[]
   readonly changes: number
   readonly leases: number
   readonly topics: number
@@ -143,8 +161,13 @@ export function restoreDataDirectory(
         throw error
       },
     )
+    const sizeOf = (name: string) => readingFile(files, name, (file) => file.size())
+    const recordsBytes = records && (await sizeOf(records.summary.path))
     const source = {
       contents: snapshot,
+      history: options.isLoader
+        ? await historyOfFile(snapshot, location, recordsBytes ?? 0, options).catch(nameFile(path))
+        : undefined,
       topics,
       records,
       usedRevision,
@@ -153,11 +176,7 @@ export function restoreDataDirectory(
     }
     const term =
       options.term ?? (await savedTerm(options.environment.disk.fileSystem, snapshot, path))
-    const sizeOf = (name: string) => readingFile(files, name, (file) => file.size())
-    const measure = async () => ({
-      peakBytes: await sizeOf(path),
-      recordsBytes: records && (await sizeOf(records.summary.path)),
-    })
+    const measure = async () => ({ peakBytes: await sizeOf(path), recordsBytes })
     return installData(
       location,
       (create) => restore(source, identity, create, { ...options, term }),
@@ -165,6 +184,22 @@ export function restoreDataDirectory(
     ).catch(explainSpace(location, measure))
   }
   return withSnapshot(path, work, files)
+}
+
+/** A file is restored whole, so the member sweeps what is not kept. */
+async function historyOfFile(
+  snapshot: EtcdSnapshot,
+  location: DirectoryLocation,
+  recordsBytes: number,
+  options: RestoreOptions,
+): Promise<RestoreSource['history']> {
+  const revision = Math.max(snapshot.revision, snapshot.compactedRevision)
+  const memberIds = (await snapshot.cluster()).members.map(({ id }) => id)
+  const copies = options.otherCopies?.({ memberIds, revision })
+  const first = await trustedFrom(snapshot, revision, copies ?? [])
+  if (first === undefined) return undefined
+  const room = await measureRoom(options, location, recordsBytes)
+  return (usageAt) => earliest(first, revision, (each) => fits(usageAt(each), room))
 }
 
 /** A database in etcd's data directory has the WAL beside it, which also covers etcd 3.4. */
@@ -192,6 +227,8 @@ interface RestoreSource extends Partial<Pick<Resumption, 'holds' | 'untilMs'>> {
   /** The timeline that was replayed. */
   readonly timeline?: string
   readonly contents: StateContents & { readonly revision: number }
+  /** Returns the revision to compact at. Without it, a raised revision compacts all history. */
+  readonly history?: StateContents['chooseCompaction']
   /** A database that already has the changes of `contents`, and becomes the member's. */
   readonly spill?: Spill | undefined
   readonly topics: SavedTopics
@@ -215,6 +252,15 @@ export async function restore(
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   const spans = found?.summary.spans
+  const raise = (revision: number, clusterId: bigint) =>
+    raisedRevision(
+      revision,
+      raisedBy,
+      Math.max(source.usedRevision?.(clusterId) ?? 0, highest.revision),
+    )
+  // The old cluster may have used the next revision, so updates that clients can see follow the gap.
+  const { history } = source
+  const updatedRevision = (history ? raise(savedRevision, configured.clusterId) : savedRevision) + 1
   let identity = configured
   let records: PlannedRecords | undefined
   if ((found !== undefined || isLoader) && topics.count > 0) {
@@ -224,7 +270,7 @@ export async function restore(
     )
     // Members that restore independently must agree.
     const epochId = toHexId(isLoader ? randomPositiveId(environment.random) : BigInt(savedRevision))
-    const plan = new RestorePlan(topics, members, savedRevision + 1, {
+    const plan = new RestorePlan(topics, members, updatedRevision, {
       spans,
       epochId,
       origin: isLoader ? (source.timeline ?? `before-${epochId}`) : undefined,
@@ -240,22 +286,30 @@ export async function restore(
   const { clusterId } = identity
   const endOf = (id: bigint) =>
     records?.plan.held.has(id) ? undefined : (spans?.get(id)?.endOffset ?? 0)
-  const rewound = rewindConsumers(topics, endOf, savedRevision + 1)
+  const rewound = rewindConsumers(topics, endOf, updatedRevision)
   const updates = [...(records?.plan.changes ?? [])]
   for (const keyValue of rewound) {
-    updates.push({ main: savedRevision + 1, sub: updates.length, isDeletion: false, keyValue })
+    updates.push({ main: updatedRevision, sub: updates.length, isDeletion: false, keyValue })
   }
-  const contents = updates.length === 0 ? read : followedBy(read, updates)
   const lastRevision = savedRevision + (updates.length === 0 ? 0 : 1)
-  const usedRevision = Math.max(source.usedRevision?.(clusterId) ?? 0, highest.revision)
-  const revision = raisedRevision(lastRevision, raisedBy, usedRevision)
+  const revision = history
+    ? updatedRevision - (updates.length === 0 ? 1 : 0)
+    : raise(lastRevision, clusterId)
+  const skipped = history ? raiseRevision(read, updatedRevision - 1, read.compactedRevision) : read
+  const updated = followedBy(skipped, updates)
+  const contents = history || raisedBy === 0 ? updated : raiseRevision(updated, revision)
+  let { compactedRevision } = contents
+  const chooseCompaction: typeof history = (usageAt) => {
+    compactedRevision = history?.(usageAt) ?? compactedRevision
+    return compactedRevision
+  }
   const knownTerm = Math.max(options.term ?? restoredPosition.term, highest.term)
   const term = recoveryTerm(knownTerm, environment.clock.dateMs())
   let summary = found?.summary
   await create(identity, async (directory) => {
     const ancestry = options.ancestry ? ancestryCommand(options.ancestry) : undefined
-    const raised = raisedBy === 0 ? contents : { ...raiseRevision(contents, revision), ancestry }
-    await fill(directory, raised, source.spill, { ...options, term })
+    const restored = { ...contents, ancestry, chooseCompaction }
+    await fill(directory, restored, source.spill, { ...options, term })
     // Without the file, 0.4.0 would take the directory for one that has already run.
     const directoryId = randomPositiveId(environment.random)
     await writeIdentities(directory.storage, newIdentities(directoryId, Math.max(revision, 1)))
@@ -268,6 +322,7 @@ export async function restore(
     clusterId,
     revision,
     addedRevisions: revision - lastRevision,
+    historyWarnings: isLoader ? describeLeftOut(source, compactedRevision) : [],
     changes,
     leases,
     topics: topics.count,
@@ -277,7 +332,15 @@ export async function restore(
   }
 }
 
-function followedBy(contents: ReadContents, updates: readonly Change[]): StateContents {
+function describeLeftOut(source: RestoreSource, compactedRevision: number): string[] {
+  if (compactedRevision <= source.contents.compactedRevision) return []
+  const warning = source.history
+    ? `the history before revision ${compactedRevision} is left out, because it does not fit this member or another cluster has used those revisions; watches that resume from there are canceled`
+    : 'the history is left out, because another cluster has used the same revisions; all watches are canceled'
+  return [warning]
+}
+
+function followedBy(contents: StateContents, updates: readonly Change[]): StateContents {
   const { alarms, auth, prefixOwner, compactedRevision } = contents
   return {
     alarms,
@@ -285,7 +348,9 @@ function followedBy(contents: ReadContents, updates: readonly Change[]): StateCo
     prefixOwner,
     compactedRevision,
     leases: () => contents.leases(),
-    revisionInfos: () => contents.revisionInfos(),
+    async *revisionInfos() {
+      yield* contents.revisionInfos?.() ?? []
+    },
     async *changes() {
       yield* contents.changes()
       yield updates

@@ -1,12 +1,12 @@
 // Says how much space a restore needs, once it has filled the disk. Only that is proof of a
 // shortage: a file system that compresses needs less than any estimate.
 
-import { dirname } from 'node:path'
 import { type RestoreSizes, restoreSpaceBytes } from '../../../archive/replay/index.js'
-import { type FileSystem, measureSpace } from '../../../base/disk/file-system.js'
+import type { FileSystem } from '../../../base/disk/file-system.js'
 import { isNoSpace } from '../../../base/disk/io-errors.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import type { DirectoryLocation } from '../../../member/data-directory/location.js'
+import { spaceAt } from './member-room.js'
 
 const mebibyte = 2 ** 20
 
@@ -52,9 +52,7 @@ async function needOf(
   directory: string,
   sizes: RestoreSizes,
 ): Promise<{ text: string; isShort: boolean }> {
-  let path = directory
-  while (path !== dirname(path) && !(await files.exists(path))) path = dirname(path)
-  const { totalBytes, freeBytes } = await measureSpace(files, path)
+  const { totalBytes, freeBytes, path } = await spaceAt(files, directory)
   const isKnown = Number.isFinite(totalBytes)
   const usedBytes = isKnown ? totalBytes - freeBytes : 0
   // Even an empty member has a preallocated log and reserves.

@@ -53,6 +53,6 @@ function mayFollow(later: Position, earlier: Omit<Position, 'term'>): boolean {
   return later.revision > earlier.revision && later.timeMs >= earlier.timeMs
 }
 
-function mayOverlap<T>(a: readonly T[], b: readonly T[]): boolean {
+export function mayOverlap<T>(a: readonly T[], b: readonly T[]): boolean {
   return a.length === 0 || b.length === 0 || a.some((each) => b.includes(each))
 }

@@ -1,19 +1,27 @@
 // Restores a seed's source beside the member's data, which stays in place until the restore is complete.
 
-import { type History, type Timeline, unforkedId } from '../../../archive/format/index.js'
+import {
+  type History,
+  originsOf,
+  type Timeline,
+  unforkedId,
+} from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { invariant } from '../../../base/errors/errors.js'
+import { toHexId } from '../../../base/ids.js'
 import { locationOf } from '../../../member/data-directory/location.js'
 import type { SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import { locationWithin } from '../../../member/data-directory/swap.js'
-import { defaultRaise } from '../../backup/restore/restore.js'
+import type { OtherCopy } from '../../backup/restore/kept-history.js'
+import { defaultRaise, type Origin } from '../../backup/restore/restore.js'
 import {
   damagedBaseWarnings,
   recordsTimeWarnings,
   restoreFromArchive,
 } from '../../backup/restore/restore-archive.js'
 import { restoreFromFile } from '../../backup/restore/restore-file.js'
-import { extentAt } from '../ancestry/infer.js'
+import { extentAt, mayOverlap } from '../ancestry/infer.js'
+import { copiesOf } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import type { RestoreSource, Run } from './look.js'
 import { historyOf } from './look-backup.js'
@@ -51,19 +59,20 @@ export async function stageRestore(
     highest,
     isLoader: true,
     raisedBy: defaultRaise,
+    otherCopies: (source: Origin) => otherCopies(facts, source),
     recordIn: (source: Target, parent: Timeline) => ownBackup(run, facts, source, parent),
   }
   const source = run.source ?? latestOf(run, facts)
   if (source.kind === 'snapshot') {
     const { path, keyFile, files } = source
     const onRestored = () => signal?.throwIfAborted()
-    const { revision, warnings, missingRecords } = await restoreFromFile(
+    const { revision, warnings, missingRecords, historyWarnings } = await restoreFromFile(
       { ...options, path, keyFile, onRestored },
       files,
     )
     // A snapshot does not say which history it is from, so it counts as one of its own.
     const history = { ...extentAt(clusterId, position), forkId: `before-${id}` }
-    return { history, revision, warnings: [...warnings, ...missingRecords] }
+    return { history, revision, warnings: [...warnings, ...historyWarnings, ...missingRecords] }
   }
   const restored = await restoreFromArchive({
     ...options,
@@ -80,6 +89,7 @@ export async function stageRestore(
   const warnings = [
     ...damagedBaseWarnings(restored),
     ...restored.warnings,
+    ...restored.historyWarnings,
     ...[...restored.missingRecords, ...recordsTimeWarnings(restored)].map(
       (warning) => `${warning}; any better copies on the recovered machines take their place`,
     ),
@@ -89,6 +99,20 @@ export async function stageRestore(
     revision: restored.revision,
     warnings,
   }
+}
+
+function otherCopies(facts: RecoveryFacts, source: Origin): OtherCopy[] {
+  return copiesOf(facts).flatMap(({ history }) => {
+    const { revision, timeMs } = history.end
+    // A restore has raised that copy's revision, so its watches resume in the gap.
+    if (revision > source.revision + defaultRaise / 2) return []
+    const isKin =
+      'timeline' in source
+        ? toHexId(history.clusterId) === source.timeline.clusterId &&
+          mayOverlap(history.origins, originsOf(source.timeline))
+        : mayOverlap(history.memberIds, source.memberIds)
+    return { revision, timeMs, isUnrelated: !isKin }
+  })
 }
 
 /** Only the member's own backup learns of the restore, so a rehearsal leaves its source as it was. */
