@@ -12,6 +12,7 @@ import { timedCommand } from '../cpu-time.js'
 import { type Group, type Setup, standalone } from '../group.js'
 import { closedLoopOf, fillOf } from '../load/jobs.js'
 import { type Measurement, medianOf, type RunTime, type Step } from '../measurement.js'
+import { historyRestoreStep } from './history-restore-rows.js'
 import { peakMemoryMib } from './process-usage.js'
 
 const run = promisify(execFile)
@@ -23,7 +24,7 @@ const pollIntervalMs = 50
 
 export function backupGroup(time: RunTime): Group {
   return {
-    ...standalone(backupSteps(time)),
+    ...standalone([...backupSteps(time), historyRestoreStep(time, backupFlags)]),
     obstacle: (subject) =>
       hasFlag(subject, '--backup-continuous') ? undefined : 'no continuous backup',
   }
