@@ -20,6 +20,7 @@ export const procedures: Record<string, Step> = {
   'restore-archive': step(1, [], restoreArchive, 'backup'),
   'replace-volumes': step(1, [], replaceVolumes),
   'lose-all': step(2, [], loseAll, 'backup'),
+  'lose-idle': step(2, [], loseIdle, 'backup'),
   'slow-uploads': step(1, [], slowUploads, 'backup'),
 }
 
@@ -179,6 +180,14 @@ async function loseAll({ site, oracle }: Stage): Promise<void> {
   const [had, has] = [`${inherited(before)}`, `${inherited(after)}`]
   if (had !== has)
     oracle.report(5, 'the status passes, but another history is restored', `${has}, not ${had}`)
+}
+
+/** Loses every volume once the backup has had time to receive every write. */
+async function loseIdle({ site, oracle }: Stage): Promise<void> {
+  await site.wait(6000)
+  await site.backup.audit()
+  for (const name of site.names) oracle.wipe(name)
+  for (const name of site.has('auto') ? site.names : []) site.launch(name)
 }
 
 /** Whether all members are ready voters of one cluster, at their recorded addresses and with free space. */
