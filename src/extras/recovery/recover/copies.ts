@@ -27,7 +27,7 @@ export interface Seed extends OfferedSeed, Pick<Offer, 'name' | 'peerUrls'> {
   readonly isPresent: boolean
 }
 
-/** In order of preference: a member's data keeps its key history. */
+/** In order of preference: a member's data needs no restore. */
 export function copiesOf(facts: RecoveryFacts): Copy[] {
   const { local, backup } = facts
   const copies: Copy[] = []
