@@ -1,6 +1,10 @@
 import { readCanceledError, writeCanceledError } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import type { CallOptions, StoreCalls } from '../../../src/client/concurrency/index.js'
+import {
+  type CallOptions,
+  RevokedLeases,
+  type StoreCalls,
+} from '../../../src/client/concurrency/index.js'
 import { RemoteWatch, type WatchHost } from '../../../src/client/transport/remote-watch.js'
 import type { WatchStream } from '../../../src/store/watch/index.js'
 import { onlyReads } from '../../../src/wire/index.js'
@@ -17,6 +21,7 @@ export class Connection implements StoreCalls {
   wasReached = false
   private readonly identity: { caller: { user: User } }
   private readonly streams = new Map<RemoteWatch, WatchStream | undefined>()
+  private readonly revoked: RevokedLeases
   private waiting: (() => void)[] = []
   private isUp: boolean
   /** Counts the disconnects, which lose the messages in flight. */
@@ -30,6 +35,7 @@ export class Connection implements StoreCalls {
     private readonly isCut = () => false,
   ) {
     this.identity = { caller: { user } }
+    this.revoked = new RevokedLeases(this, process)
     this.isUp = server.isUp && !isCut()
     server.onNetwork.add(this.onNetwork)
   }
@@ -59,6 +65,10 @@ export class Connection implements StoreCalls {
 
   leaseRevoke(request, options?: CallOptions) {
     return this.write('leaseRevoke', request, { ...options, repeatable: true })
+  }
+
+  keepRevoked(lease: bigint): void {
+    this.revoked.add(lease)
   }
 
   leaseKeepAlive(request, options?: CallOptions) {
@@ -183,5 +193,6 @@ export class Connection implements StoreCalls {
     this.epoch++
     for (const watch of [...this.streams.keys()]) this.host.suspend(watch)
     for (const watch of [...this.streams.keys()]) watch.interrupted()
+    this.revoked.recheck()
   }
 }

@@ -120,7 +120,7 @@ export interface ConnectedClient {
 }
 
 /** Starts a process with the real client. Only its transport is simulated. */
-export function connect(site: Site, seed: number): ConnectedClient {
+export function connect(site: Site, seed: number, options = {}): ConnectedClient {
   const endpoints = new Endpoints(site, seed)
   const process = new SimulatedProcess(site.cluster.clock, seed)
   const connection = new Connection(endpoints as never, process, 'root')
@@ -132,6 +132,7 @@ export function connect(site: Site, seed: number): ConnectedClient {
     wasReached: () => connection.wasReached,
     timeoutMs: 10_000,
     close: async () => connection.close(),
+    ...options,
   })
   return { client, endpoints, process }
 }
