@@ -1,4 +1,8 @@
-import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
+import {
+  type CancelSignal,
+  CancelSource,
+  withLinkedSource,
+} from '../../base/async/cancel-signal.js'
 import { Mutex } from '../../base/async/mutex.js'
 import { Semaphore } from '../../base/async/semaphore.js'
 import { crc32 } from '../../base/encoding/crc32.js'
@@ -12,13 +16,14 @@ import type { ClientContext } from '../context.js'
 import { warn } from '../listeners.js'
 import { OutageWarning } from '../outage-warning.js'
 import { turnIfDue } from '../time-slice.js'
-import { andThen, checkOptions } from '../values.js'
-import { checkArgument, checkInteger, checkName, maxPartitions } from './arguments.js'
+import { andThen } from '../values.js'
+import { type ConsumerOptions, checkConsumerOptions } from './consumer-options.js'
 import { Deliveries } from './deliveries.js'
 import { latestOffsets } from './latest-offsets.js'
 import { PartitionReader, type RecordBatch, type RecordGap } from './partition-reader.js'
 import type { RecordPosition } from './partition-writer.js'
 import { pollPartitions } from './poll-partitions.js'
+import type { Position } from './position.js'
 import { SharedReads } from './shared-reads.js'
 import { StoredOffsets } from './stored-offsets.js'
 import { topicRetryPolicy } from './topic-calls.js'
@@ -27,30 +32,11 @@ export interface TopicRecord<Value> extends RecordPosition {
   readonly value: Value
 }
 
-export interface ConsumerOptions {
-  /**
-   * Stores the offsets in the key `__consumers/<topic>/<name>`, within the client's namespace, and
-   * resumes from them. An earlier consumer with this name fails with `revision-mismatch` when it
-   * next commits.
-   */
-  readonly name?: string | undefined
-  /**
-   * With `false`, a record counts as processed only once it is passed to `commit`. Use that for
-   * batches and streams. Requires `name`. Defaults to `true`.
-   */
-  readonly autoCommit?: boolean | undefined
-  /** Where to start without stored offsets. Defaults to `earliest`. */
-  readonly start?: 'earliest' | 'latest' | undefined
-  /** The first offset to read by partition, such as `{ 0: 120 }`. Overrides `start`, but not stored offsets. */
-  readonly startOffsets?: Readonly<Record<number, number>> | undefined
-  /** Defaults to all partitions, including those that are added later. */
-  readonly partitions?: readonly number[] | undefined
-  /** Called when records are gone before they were read. Without it, the loop throws `offset-out-of-range`. */
-  readonly onGap?: ((gap: RecordGap) => void) | undefined
-  /** Called for a record that cannot be decoded, which is then skipped. Without it, the loop throws. */
-  readonly onError?: ((error: MetastoreError, position: RecordPosition) => void) | undefined
-  /** Aborting stops the iteration. */
-  readonly signal?: CancelSignal | undefined
+interface Fetched {
+  readonly batch: RecordBatch
+  /** Aborts once the batch is outdated. */
+  readonly signal: CancelSignal
+  onTaken(): void
 }
 
 const commitIntervalMs = 1000
@@ -72,12 +58,19 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   readonly #stop = new CancelSource()
   readonly #records = this.#iterate()
   /** At most one per poll, since a poll waits until its batch is taken. */
-  readonly #fetched: { readonly batch: RecordBatch; readonly onTaken: () => void }[] = []
-  /** The starting offsets of partitions that were offline at a start from `latest`. */
-  #lateStarts = new Map<number, Promise<number>>()
-  #processed = new Map<number, number>()
-  /** The record that the loop is handling. */
-  #current: (RecordPosition & { readonly checksum: number | undefined }) | undefined
+  readonly #fetched: Fetched[] = []
+  /** By partition, what makes its poll start again from the processed position. */
+  readonly #polls = new Map<number, CancelSource>()
+  /** The starting positions of partitions that were offline at a start from `latest`. */
+  #lateStarts = new Map<number, Promise<Position>>()
+  #processed = new Map<number, Position>()
+  /** The record that the loop is handling, and the position after it. */
+  #current: { readonly partition: number; readonly next: Position } | undefined
+  /** By partition, the offset that was due when its stored offset moved back, until the program is told. */
+  #movedBackFrom = new Map<number, number>()
+  /** The partitions in which this run has passed a record. */
+  readonly #touched = new Set<number>()
+  #checking: Promise<void> | undefined
   #storedTopic: StoredTopic = { topicId: 0 }
   #starting: Promise<void> | undefined
   readonly #saving = new Mutex()
@@ -100,7 +93,9 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     this.#context = context
     this.#topic = topic
     this.#options = { ...options, partitions: partitions && [...new Set(partitions)] }
-    this.#stored = name === undefined ? undefined : new StoredOffsets(context, topic, name)
+    const moveBack = this.#moveBack.bind(this)
+    this.#stored =
+      name === undefined ? undefined : new StoredOffsets(context, topic, name, moveBack)
     this.#deliveries = options.autoCommit === false ? new Deliveries() : undefined
     signal?.addEventListener('abort', this.#end)
     if (signal?.aborted) this.#end()
@@ -182,18 +177,23 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     let hasFailed = false
     try {
       await this.ready()
-      for (let batch = await this.#take(); batch !== undefined; batch = await this.#take()) {
-        const { partition, records, gap } = batch
-        if (gap !== undefined) this.#skip(gap)
-        for (let index = 0; index < records.length && !this.#stop.aborted; index++) {
+      for (let taken = await this.#take(); taken !== undefined; taken = await this.#take()) {
+        const { batch, signal } = taken
+        const { partition, records, epochs } = batch
+        const isOver = (): boolean => signal.aborted || this.#stop.aborted
+        if (!isOver()) this.#skipTo(batch)
+        for (let index = 0; index < records.length && !isOver(); index++) {
           const position = { partition, offset: batch.offset + index }
           const decoded = this.#decode(position, records[index] as Buffer)
           const record = isPromise(decoded) ? await decoded : decoded
-          if (this.#stop.aborted && record !== undefined) break
+          // Closing still commits a record that `onError` has skipped.
+          if (this.#stop.aborted ? record !== undefined : signal.aborted) break
           const checksum = this.#stored && crc32(records[index] as Buffer)
-          this.#current = { partition, offset: position.offset, checksum }
+          const next = { offset: position.offset + 1, checksum, epochs }
+          this.#current = { partition, next }
+          this.#touched.add(partition)
           if (record !== undefined) {
-            this.#deliveries?.add(record, checksum)
+            this.#deliveries?.add(record, next)
             yield record
           }
           this.#finishCurrent()
@@ -224,52 +224,96 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const reads = SharedReads.of(rpc, clock)
     const describe = () => reads.request(signal, () => reads.calls.describe(topic, signal))
     const { topicId, partitionCount } = await this.#retried(connection, describe)
-    const reader = new PartitionReader(reads, clock, { topic, topicId })
+    // A restore sets stored offsets back to where it begins to reuse them.
+    const fallbackOf = (partition: number) => this.#stored?.positionOf(partition)
+    const reader = new PartitionReader(reads, clock, { topic, topicId }, { fallbackOf })
     this.#storedTopic = { topicId, partitionCount }
-    const positions = await this.#startingOffsets(reader, partitionCount)
-    this.#processed = new Map(positions)
-    // A restore may have given these offsets to other records since they were read.
-    for (const [partition, [, checksum]] of this.#stored?.checksums ?? [])
-      reader.expectLast(partition, checksum)
+    this.#processed = await this.#startingPositions(reader, partitionCount)
     await this.#retried({ clock }, async () =>
       this.#stored?.save(this.#storedTopic, this.#processed),
     )
     const turns = new Semaphore(maxBatchesAhead)
-    const handle = async (batch: RecordBatch): Promise<void> => {
-      const { partition, offset, records, gap } = batch
-      if (!positions.has(partition) && gap === undefined) this.#advance(partition, offset)
-      positions.set(partition, offset + records.length)
-      if (signal.aborted || (records.length === 0 && gap === undefined)) return
-      await new Promise<void>((onTaken) => {
-        this.#fetched.push({ batch, onTaken })
-        this.#wake()
-      })
-    }
-    const poll = async (partition: number, stop: CancelSignal): Promise<void> => {
-      const lateStart = this.#lateStarts.get(partition)
-      if (lateStart !== undefined) {
-        const offset = await lateStart
-        this.#lateStarts.delete(partition)
-        positions.set(partition, offset)
-        this.#advance(partition, offset)
-      }
-      const from = positions.get(partition) ?? (partition < partitionCount ? undefined : 0)
-      return reader.poll(partition, from, { turns, handle, signal: stop })
-    }
+    const poll = (partition: number, stop: CancelSignal): Promise<void> =>
+      withLinkedSource(stop, (source) => this.#poll(reader, partition, turns, source))
     const countPartitions = (stop: CancelSignal) => reader.countPartitions(stop)
     pollPartitions({ store, clock, topic, partitions, signal, countPartitions, poll }).catch(
       (error: unknown) => this.#fail(error),
     )
   }
 
+  /** Reads a partition from its processed position, until `signal` aborts. */
+  async #poll(
+    reader: PartitionReader,
+    partition: number,
+    turns: Semaphore,
+    signal: CancelSource,
+  ): Promise<void> {
+    const lateStart = await this.#lateStarts.get(partition)
+    if (this.#lateStarts.delete(partition) && lateStart) this.#advance(partition, lateStart)
+    const start = this.#processed.get(partition) ?? lateStart
+    let from =
+      start?.offset ?? (partition < (this.#storedTopic.partitionCount ?? 0) ? undefined : 0)
+    let isFirst = start === undefined
+    this.#polls.set(partition, signal)
+    reader.seek(partition, start)
+    const handle = async (batch: RecordBatch): Promise<void> => {
+      const { offset, records, gap, epochs } = batch
+      if (batch.followsInterruption) await this.#checkStored()
+      if (signal.aborted) return
+      if (isFirst && gap === undefined) this.#advance(partition, { offset, epochs })
+      isFirst = false
+      from = offset + records.length
+      if (records.length === 0 && gap === undefined && !this.#movedBackFrom.has(partition)) return
+      await new Promise<void>((onTaken) => {
+        this.#fetched.push({ batch, signal, onTaken })
+        this.#wake()
+      })
+    }
+    try {
+      while (!signal.aborted) {
+        const isUrgent = this.#movedBackFrom.has(partition)
+        await reader.poll(partition, from, { turns, handle, signal, isUrgent })
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error
+    }
+  }
+
+  /** An idle consumer stores nothing, so it would not find that a restore has moved its offsets back. */
+  async #checkStored(): Promise<void> {
+    const stored = this.#stored
+    if (stored === undefined) return
+    await this.#retried({ clock: this.#context.connection.clock }, () => {
+      this.#checking ??= this.#saving.run(() => {
+        this.#checking = undefined
+        return stored.check(this.#storedTopic, this.#stop)
+      })
+      return this.#checking
+    })
+  }
+
+  /** Follows a stored offset back, because a restore may also have undone the work on later records. */
+  #moveBack(partition: number, to: Position | undefined): void {
+    const current = this.#current?.partition === partition ? this.#current.next : undefined
+    const due =
+      current ?? this.#deliveries?.nextPositions.get(partition) ?? this.#processed.get(partition)
+    if (!this.#movedBackFrom.has(partition)) this.#movedBackFrom.set(partition, due?.offset ?? 0)
+    if (current !== undefined) this.#current = undefined
+    if (to === undefined) this.#processed.delete(partition)
+    else this.#processed.set(partition, to)
+    this.#deliveries?.rewind(partition, to ?? { offset: 0, epochs: [] })
+    this.#polls.get(partition)?.abort(undefined)
+  }
+
   /** A partition that is left out starts at its oldest record, whichever that is by then. */
-  async #startingOffsets(reader: PartitionReader, count: number): Promise<Map<number, number>> {
+  async #startingPositions(reader: PartitionReader, count: number): Promise<Map<number, Position>> {
     const { start, partitions = Array.from({ length: count }, (_, index) => index) } = this.#options
     const signal = this.#stop
     const { clock } = this.#context.connection
     const load = async () => this.#stored?.load(this.#storedTopic.topicId, signal)
     const stored = await this.#retried({ clock }, load)
-    const offsets = new Map(stored?.offsets ?? (await this.#givenOffsets(reader, count)))
+    this.#movedBackFrom = new Map(stored?.setBackFrom)
+    const offsets = new Map(stored?.positions ?? (await this.#givenPositions(reader, count)))
     if (stored === undefined && start === 'latest') {
       const others = partitions.filter((each) => !offsets.has(each))
       const { known, late } = await latestOffsets(reader, clock, others, signal)
@@ -283,7 +327,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       return new Map([...offsets, ...known])
     }
     for (let added = stored?.partitionCount ?? count; added < count; added++) {
-      if (!offsets.has(added) && partitions.includes(added)) offsets.set(added, 0)
+      if (!offsets.has(added) && partitions.includes(added))
+        offsets.set(added, { offset: 0, epochs: [] })
     }
     const unknown = partitions.filter((each) => !offsets.has(each))
     if (this.#stored === undefined || unknown.length === 0) return offsets
@@ -291,15 +336,15 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const firstOffsets = await reader.firstOffsets(signal)
     for (const each of unknown) {
       const offset = firstOffsets.get(each)
-      if (offset !== undefined) offsets.set(each, offset)
+      if (offset !== undefined) offsets.set(each, { offset, epochs: [] })
     }
     return offsets
   }
 
   /** Checks them before they are stored, because a stored mistake would override its correction. */
-  async #givenOffsets(reader: PartitionReader, count: number): Promise<Map<number, number>> {
+  async #givenPositions(reader: PartitionReader, count: number): Promise<Map<number, Position>> {
     const { startOffsets, partitions, onGap } = this.#options
-    const offsets = new Map<number, number>()
+    const offsets = new Map<number, Position>()
     if (startOffsets === undefined) return offsets
     for (const [key, offset] of Object.entries(startOffsets)) {
       const partition = Number(key)
@@ -307,14 +352,14 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
         const message = `startOffsets includes ${this.#nameOf(partition)}, which does not exist`
         throw new MetastoreError('partition-not-found', message)
       }
-      if (partitions?.includes(partition) ?? true) offsets.set(partition, offset)
+      if (partitions?.includes(partition) ?? true) offsets.set(partition, { offset, epochs: [] })
     }
     if (onGap !== undefined) return offsets
     const { clock } = this.#context.connection
     const { known } = await latestOffsets(reader, clock, [...offsets.keys()], this.#stop)
     const firstOffsets = await reader.firstOffsets(this.#stop)
-    for (const [partition, offset] of offsets) {
-      const [first = 0, end] = [firstOffsets.get(partition), known.get(partition)]
+    for (const [partition, { offset }] of offsets) {
+      const [first = 0, end] = [firstOffsets.get(partition), known.get(partition)?.offset]
       if (end === undefined || (offset >= first && offset <= end)) continue
       const message = `cannot start ${this.#nameOf(partition)} at offset ${offset}: use one from ${first} to ${end}`
       throw new MetastoreError('offset-out-of-range', message)
@@ -327,11 +372,11 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   }
 
   /** Returns undefined once closed. */
-  async #take(): Promise<RecordBatch | undefined> {
+  async #take(): Promise<Fetched | undefined> {
     while (!this.#stop.aborted) {
       const fetched = this.#fetched.shift()
       fetched?.onTaken()
-      if (fetched !== undefined) return fetched.batch
+      if (fetched !== undefined) return fetched
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
@@ -346,23 +391,40 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     this.#end()
   }
 
-  #skip(gap: RecordGap): void {
-    const { partition, from, to } = gap
-    const { onGap } = this.#options
-    if (onGap === undefined) {
-      const problem =
-        to > from
-          ? `no longer has offsets ${from} to ${to - 1}`
-          : `was rewound to before offset ${from}`
-      const message = `${this.#nameOf(partition)} ${problem}: pass onGap to continue at offset ${to}`
-      throw new MetastoreError('offset-out-of-range', message)
+  /** Tells the program of any jump that leads to a batch. */
+  #skipTo({ partition, offset: to, gap, epochs, isEstimate }: RecordBatch): void {
+    const from = this.#movedBackFrom.get(partition) ?? gap?.from
+    this.#movedBackFrom.delete(partition)
+    if (from === undefined || (from === to && gap === undefined)) return
+    const position = { offset: to, epochs }
+    if (to <= from) {
+      this.#deliveries?.rewind(partition, position)
+      // Before the program is told, so that its next start continues here even if it throws.
+      const committed = this.#processed.get(partition)?.offset ?? 0
+      if (gap && (this.#deliveries === undefined || to < committed))
+        this.#advance(partition, position)
     }
-    onGap(gap)
-    this.#pass(partition, to)
-    if (this.#deliveries === undefined || to > from) return
-    // The committed offset would skip the new records that reuse the offsets before it.
-    this.#deliveries.rewind(partition)
-    this.#advance(partition, to)
+    const { onGap } = this.#options
+    if (onGap !== undefined) onGap({ partition, from, to })
+    else this.#report({ partition, from, to }, isEstimate === true)
+    if (gap !== undefined) this.#pass(partition, position)
+  }
+
+  /** One restore can rewind many partitions, so a run only warns of those that it has not read. */
+  #report({ partition, from, to }: RecordGap, isEstimate: boolean): void {
+    const name = this.#nameOf(partition)
+    const isResumable = to <= from && this.#stored !== undefined
+    if (isResumable && !isEstimate && !this.#touched.has(partition)) {
+      warn(`${name} was rewound to before offset ${from}: the consumer continues at offset ${to}`)
+      return
+    }
+    const problem =
+      to > from
+        ? `no longer has offsets ${from} to ${to - 1}`
+        : `was rewound to before offset ${from}`
+    const remedy = isResumable ? 'pass onGap, or start the consumer again,' : 'pass onGap'
+    const message = `${name} ${problem}: ${remedy} to continue at offset ${to}`
+    throw new MetastoreError('offset-out-of-range', message)
   }
 
   /** Returns undefined for a record to skip. */
@@ -390,11 +452,12 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   /** Ignores anything but records, since `commit` may be a callback that gets any argument. */
   #commitCurrent(given: readonly unknown[]): void {
-    const records = given.filter(isRecord)
+    const yielded = given.filter(isRecord)
+    const records = yielded.filter(({ partition }) => !this.#movedBackFrom.has(partition))
     const isLatest = ({ partition, offset }: RecordPosition): boolean =>
       this.#current === undefined
-        ? offset + 1 === this.#processed.get(partition)
-        : partition === this.#current.partition && offset === this.#current.offset
+        ? offset + 1 === this.#processed.get(partition)?.offset
+        : partition === this.#current.partition && offset + 1 === this.#current.next.offset
     if (!records.every(isLatest) && !this.#hasWarnedOfAutoCommit) {
       this.#hasWarnedOfAutoCommit = true
       warn(
@@ -402,34 +465,33 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
           'so a failure can skip records that were not passed to commit(): set autoCommit: false',
       )
     }
-    if (records.length === 0 || records.some(isLatest)) this.#finishCurrent()
+    if (yielded.length === 0 || records.some(isLatest)) this.#finishCurrent()
   }
 
   #commitDelivered(deliveries: Deliveries, records: readonly unknown[] | undefined): void {
     this.#finishCurrent()
-    const offsets = records ? deliveries.offsetsAfter(records) : deliveries.nextOffsets
-    for (const [partition, { offset, checksum }] of offsets) {
-      if (offset > (this.#processed.get(partition) ?? 0)) this.#advance(partition, offset, checksum)
+    const positions = records ? deliveries.positionsAfter(records) : deliveries.nextPositions
+    for (const [partition, next] of positions) {
+      if (next.offset > (this.#processed.get(partition)?.offset ?? 0))
+        this.#advance(partition, next)
     }
   }
 
   #finishCurrent(): void {
     if (this.#current === undefined) return
-    this.#pass(this.#current.partition, this.#current.offset + 1, this.#current.checksum)
+    this.#pass(this.#current.partition, this.#current.next)
     this.#current = undefined
   }
 
-  /** Notes that the loop has moved on to `offset`. */
-  #pass(partition: number, offset: number, checksum?: number): void {
-    if (this.#deliveries === undefined) this.#advance(partition, offset, checksum)
-    else this.#deliveries.nextOffsets.set(partition, { offset, checksum })
+  /** Notes that the loop has moved on to `position`. */
+  #pass(partition: number, position: Position): void {
+    if (this.#deliveries === undefined) this.#advance(partition, position)
+    else this.#deliveries.nextPositions.set(partition, position)
   }
 
-  #advance(partition: number, offset: number, checksum?: number): void {
+  #advance(partition: number, position: Position): void {
     if (this.#stored === undefined) return
-    this.#processed.set(partition, offset)
-    if (checksum === undefined) this.#stored.checksums.delete(partition)
-    else this.#stored.checksums.set(partition, [offset, checksum])
+    this.#processed.set(partition, position)
     this.#isDirty = true
     this.#saveSoon()
   }
@@ -467,47 +529,4 @@ function isShutdown(error: unknown): boolean {
 
 function isRecord(value: unknown): value is TopicRecord<unknown> {
   return ['partition', 'offset', 'value'].every((field) => field in Object(value))
-}
-
-function checkStartOffsets(offsets: ConsumerOptions['startOffsets'] = {}): void {
-  // A Map has no such keys, and would silently be ignored.
-  const isByPartition =
-    Object.prototype.toString.call(offsets) === '[object Object]' &&
-    Object.keys(offsets).every((key) => /^(0|[1-9]\d*)$/.test(key))
-  checkArgument('startOffsets', offsets, 'an object such as { 0: 120 }', isByPartition)
-  for (const each of Object.values(offsets)) checkInteger('a start offset', each ?? Number.NaN, 0)
-}
-
-function checkConsumerOptions(options: ConsumerOptions): void {
-  checkOptions(
-    options,
-    'name',
-    'autoCommit',
-    'start',
-    'startOffsets',
-    'partitions',
-    'onGap',
-    'onError',
-    'signal',
-  )
-  const { name, autoCommit, start, partitions, onGap, onError } = options
-  if (name !== undefined) checkName(name, 'the consumer name')
-  checkArgument('autoCommit', autoCommit, 'a boolean', typeof autoCommit === 'boolean')
-  if (autoCommit === false && name === undefined) {
-    throw new TypeError('autoCommit: false requires a consumer with a name')
-  }
-  checkArgument(
-    'start',
-    start,
-    "'earliest' or 'latest'",
-    start === 'earliest' || start === 'latest',
-  )
-  checkStartOffsets(options.startOffsets)
-  checkArgument('onGap', onGap, 'a function', typeof onGap === 'function')
-  checkArgument('onError', onError, 'a function', typeof onError === 'function')
-  const isList = Array.isArray(partitions) && partitions.length > 0
-  checkArgument('partitions', partitions, 'a non-empty array', isList)
-  for (const each of partitions ?? []) {
-    checkInteger('a partition', each ?? Number.NaN, 0, maxPartitions - 1)
-  }
 }

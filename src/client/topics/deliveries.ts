@@ -1,12 +1,10 @@
 import type { RecordPosition } from './partition-writer.js'
+import type { Position } from './position.js'
 
-/** An offset, and the checksum of the record before it if that is known. */
-interface NextOffset {
-  readonly offset: number
-  readonly checksum: number | undefined
-}
-
-interface Delivery extends RecordPosition, Pick<NextOffset, 'checksum'> {
+interface Delivery {
+  readonly partition: number
+  /** What committing the record stores. */
+  readonly next: Position
   /** How often the partition had been rewound. */
   readonly rewinds: number
 }
@@ -15,37 +13,38 @@ interface Delivery extends RecordPosition, Pick<NextOffset, 'checksum'> {
 export class Deliveries {
   /** A record does not name its topic, so only its identity tells where it came from. */
   readonly #records = new WeakMap<object, Delivery>()
-  readonly #rewinds = new Map<number, number>()
-  /** By partition, the offset after everything that was yielded or skipped. */
-  readonly nextOffsets: Map<number, NextOffset> = new Map()
+  /** By partition, where each rewind went. */
+  readonly #rewinds = new Map<number, readonly Position[]>()
+  /** By partition, the position after everything that was yielded or skipped. */
+  readonly nextPositions: Map<number, Position> = new Map()
 
-  add(record: RecordPosition, checksum: number | undefined): void {
-    const { partition, offset } = record
-    this.#records.set(record, { partition, offset, checksum, rewinds: this.#rewindsOf(partition) })
+  add(record: RecordPosition, next: Position): void {
+    const { partition } = record
+    this.#records.set(record, { partition, next, rewinds: this.#rewindsOf(partition).length })
   }
 
-  /** New records will reuse the offsets of those yielded so far, which then commit nothing. */
-  rewind(partition: number): void {
-    this.#rewinds.set(partition, this.#rewindsOf(partition) + 1)
+  /** The records from `to` on are read again, so those yielded so far commit only up to there. */
+  rewind(partition: number, to: Position): void {
+    this.#rewinds.set(partition, [...this.#rewindsOf(partition), to])
+    this.nextPositions.set(partition, to)
   }
 
   /** @throws TypeError unless all of `records` were added */
-  offsetsAfter(records: readonly unknown[]): [partition: number, next: NextOffset][] {
-    return records.flatMap((record) => {
+  positionsAfter(records: readonly unknown[]): [partition: number, next: Position][] {
+    return records.map((record) => {
       const delivery = this.#records.get(record as object)
       if (delivery === undefined) {
         throw new TypeError(
           'commit() requires records that this consumer yielded: pass the same objects, not copies',
         )
       }
-      const { partition, offset, checksum, rewinds } = delivery
-      return rewinds === this.#rewindsOf(partition)
-        ? [[partition, { offset: offset + 1, checksum }]]
-        : []
+      const { partition, next, rewinds } = delivery
+      const limits = this.#rewindsOf(partition).slice(rewinds)
+      return [partition, limits.reduce((low, to) => (to.offset < low.offset ? to : low), next)]
     })
   }
 
-  #rewindsOf(partition: number): number {
-    return this.#rewinds.get(partition) ?? 0
+  #rewindsOf(partition: number): readonly Position[] {
+    return this.#rewinds.get(partition) ?? []
   }
 }

@@ -1,4 +1,5 @@
-export type { Consumer, ConsumerOptions, TopicRecord } from './consumer.js'
+export type { Consumer, TopicRecord } from './consumer.js'
+export type { ConsumerOptions } from './consumer-options.js'
 export type { RecordGap } from './partition-reader.js'
 export type { RecordPosition } from './partition-writer.js'
 export type { Producer, ProducerOptions, SendOptions } from './producer.js'

@@ -1,14 +1,15 @@
 import { type CancelSignal, withLinkedSource } from '../../base/async/cancel-signal.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { PartitionReader } from './partition-reader.js'
+import type { Position } from './position.js'
 
 /** Outlasts an election, so that an ordinary leader change leaves no start undecided. */
 const leaderWaitMs = 5000
 
 export interface LatestOffsets {
-  readonly known: Map<number, number>
+  readonly known: Map<number, Position>
   /** The offline partitions. Each promise resolves once its partition is back. */
-  readonly late: Map<number, Promise<number>>
+  readonly late: Map<number, Promise<Position>>
 }
 
 /** Finds the end of each partition, but waits only briefly for those without a leader. */
@@ -18,13 +19,13 @@ export async function latestOffsets(
   partitions: readonly number[],
   signal: CancelSignal,
 ): Promise<LatestOffsets> {
-  const known = new Map<number, number>()
-  const late = new Map<number, Promise<number>>()
-  const find = async (partition: number): Promise<number> => {
-    const offset = await reader.endOffset(partition, signal)
-    known.set(partition, offset)
+  const known = new Map<number, Position>()
+  const late = new Map<number, Promise<Position>>()
+  const find = async (partition: number): Promise<Position> => {
+    const end = await reader.end(partition, signal)
+    known.set(partition, end)
     late.delete(partition)
-    return offset
+    return end
   }
   for (const partition of partitions) late.set(partition, find(partition))
   const untilRestIsOffline = async (stop: CancelSignal): Promise<void> => {

@@ -3,8 +3,10 @@ import type { Semaphore } from '../../base/async/semaphore.js'
 import { crc32 } from '../../base/encoding/crc32.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import type { EpochStart } from '../../domain/keys/epochs.js'
 import type { ReadRequest, ReadResponse } from '../../wire/index.js'
 import { Retries } from '../concurrency/index.js'
+import { type Position, survivingOffset } from './position.js'
 import type { SharedReads } from './shared-reads.js'
 import { topicRetryPolicy } from './topic-calls.js'
 
@@ -33,6 +35,12 @@ export interface RecordBatch {
   readonly records: readonly Buffer[]
   /** Precedes the records. */
   readonly gap: RecordGap | undefined
+  /** Whether the gap is a rewind that no epoch records, and so may go back further than it must. */
+  readonly isEstimate?: boolean
+  /** The partition's epochs as of this read. */
+  readonly epochs: readonly EpochStart[]
+  /** Whether the previous read may have been before a restore. */
+  readonly followsInterruption: boolean
 }
 
 interface ReaderOptions {
@@ -40,11 +48,15 @@ interface ReaderOptions {
   readonly limits?: Pick<ReadRequest, 'maxRecords' | 'maxBytes'>
   /** Defaults to retrying every temporary error. It must accept `connection-lost`. */
   readonly mayRetry?: (error: unknown) => boolean
+  /** Where to try before the oldest record, after a rewind that no epoch records. */
+  readonly fallbackOf?: (partition: number) => Position | undefined
 }
 
 interface PollOptions {
   readonly turns: Semaphore
   readonly signal: CancelSignal
+  /** Reads as soon as the partition has a leader, even if it has no records. */
+  readonly isUrgent?: boolean
   handle(batch: RecordBatch): Promise<void>
 }
 
@@ -56,28 +68,32 @@ interface LastRecord {
 
 /**
  * Reads the partitions of one topic, retrying through leader changes and outages. A restored
- * partition reuses offsets, so each read overlaps the previous one by a record, which must match.
+ * partition reuses offsets, and its epochs say from where. Not every rewind begins an epoch, so each
+ * read also overlaps the previous one by a record, which must match.
  */
 export class PartitionReader {
   readonly #reads: SharedReads
   /** Partitions that had more records than their last batch. */
   readonly #behind = new Set<number>()
   readonly #last = new Map<number, LastRecord>()
+  readonly #epochs = new Map<number, readonly EpochStart[]>()
   /** Partitions that were followed without interruption since their last record was checked. */
   readonly #checked = new Set<number>()
   readonly #clock: Clock
   readonly #topic: Pick<ReadRequest, 'topic' | 'topicId'>
   readonly #limits: NonNullable<ReaderOptions['limits']>
   readonly #mayRetry: ReaderOptions['mayRetry']
+  readonly #fallbackOf: ReaderOptions['fallbackOf']
 
   constructor(
     reads: SharedReads,
     clock: Clock,
     topic: Pick<ReadRequest, 'topic' | 'topicId'>,
-    { limits = consumerLimits, mayRetry }: ReaderOptions = {},
+    { limits = consumerLimits, mayRetry, fallbackOf }: ReaderOptions = {},
   ) {
     this.#limits = limits
     this.#mayRetry = mayRetry
+    this.#fallbackOf = fallbackOf
     this.#reads = reads
     this.#clock = clock
     this.#topic = topic
@@ -88,11 +104,11 @@ export class PartitionReader {
    * batches that are read and handled at once. An undefined `from` starts at the oldest record.
    */
   async poll(partition: number, from: number | undefined, options: PollOptions): Promise<void> {
-    const { signal } = options
+    const { signal, isUrgent = false } = options
     const isFruitless = await this.#retried(signal, async (retries) => {
       if (retries > 0) this.#checked.delete(partition)
       // A wait cannot tell if a rewound partition has grown back to exactly `from`.
-      const isCheckDue = (from ?? 0) > 0 && !this.#checked.has(partition)
+      const isCheckDue = isUrgent || ((from ?? 0) > 0 && !this.#checked.has(partition))
       if (!this.#behind.delete(partition)) {
         await this.#untilReadable(partition, isCheckDue ? undefined : from, signal)
       }
@@ -102,9 +118,13 @@ export class PartitionReader {
     if (isFruitless) await pause(this.#clock, fruitlessReadDelayMs, signal)
   }
 
-  /** Call before the first read, with the checksum that the record before its offset must have. */
-  expectLast(partition: number, checksum: number): void {
-    this.#last.set(partition, { checksum, length: 0 })
+  /** Makes the next read check that the partition still leads up to `position`. */
+  seek(partition: number, position: Position | undefined): void {
+    const { checksum, epochs = [] } = position ?? {}
+    if (checksum === undefined) this.#last.delete(partition)
+    else this.#last.set(partition, { checksum, length: 0 })
+    this.#epochs.set(partition, epochs)
+    this.#checked.delete(partition)
   }
 
   /** Like {@link poll} until the end of the partition, but neither waits nor retries. */
@@ -128,13 +148,14 @@ export class PartitionReader {
     return new Map(leaders.map(({ partition, firstOffset }) => [partition, firstOffset]))
   }
 
-  /** Returns the offset of the next record to be appended. */
-  async endOffset(partition: number, signal: CancelSignal): Promise<number> {
+  /** Returns the position of the next record to be appended. */
+  async end(partition: number, signal: CancelSignal): Promise<Position> {
     const read = async () => {
       await this.#untilReadable(partition, undefined, signal)
       return this.#read({ partition, maxRecords: 1 }, signal)
     }
-    return (await this.#retried(signal, read)).endOffset
+    const { endOffset: offset, epochs } = await this.#retried(signal, read)
+    return { offset, epochs }
   }
 
   /** @throws MetastoreError `topic-not-found` if the topic was deleted or re-created */
@@ -159,7 +180,9 @@ export class PartitionReader {
       const batch = await this.#batchAt(partition, from, signal)
       const readMs = this.#clock.nowMs()
       await handle(batch)
-      if (this.#clock.nowMs() - readMs > maxHandlingMs) this.#checked.delete(partition)
+      // After a rewind, the next read finds the record to overlap.
+      const isRewound = batch.gap !== undefined && batch.gap.to <= batch.gap.from
+      if (isRewound || this.#clock.nowMs() - readMs > maxHandlingMs) this.#checked.delete(partition)
       else this.#checked.add(partition)
       return batch
     })
@@ -170,30 +193,68 @@ export class PartitionReader {
     from: number | undefined,
     signal: CancelSignal,
   ): Promise<RecordBatch> {
-    const found = await this.#recordsFrom(partition, from ?? 0, signal)
-    if (found === undefined) {
-      const { firstOffset: to } = await this.#read({ partition, maxRecords: 1 }, signal)
-      this.#last.delete(partition)
-      return { partition, offset: to, records: [], gap: { partition, from: from ?? 0, to } }
-    }
-    const { records, nextOffset, endOffset } = found
+    const found = await this.#recordsFrom(partition, from ?? 0, this.#last.get(partition), signal)
+    const current = found ?? (await this.#read({ partition, maxRecords: 1 }, signal))
+    const position = { offset: from ?? 0, epochs: this.#epochs.get(partition) ?? [] }
+    const surviving = survivingOffset(position, current.epochs)
+    if (found === undefined || surviving !== position.offset)
+      return this.#rewind(partition, position.offset, surviving, current, signal)
+    const { records, nextOffset, endOffset, epochs } = found
+    this.#epochs.set(partition, epochs)
     const offset = nextOffset - records.length
     const last = records.at(-1)
     if (last !== undefined) this.#last.set(partition, lastRecordOf(last))
     else if (offset !== from) this.#last.delete(partition)
     if (nextOffset < endOffset) this.#behind.add(partition)
     const gap = from === undefined || from === offset ? undefined : { partition, from, to: offset }
-    return { partition, offset, records, gap }
+    // A proxy can hide an interruption.
+    const isNewEpoch = epochs.at(-1)?.id !== position.epochs.at(-1)?.id
+    const followsInterruption = isNewEpoch || !this.#checked.has(partition)
+    return { partition, offset, records, gap, epochs, followsInterruption }
+  }
+
+  /** @param surviving is what the epochs say. The partition has lost records before `from` even if they say otherwise. */
+  async #rewind(
+    partition: number,
+    from: number,
+    surviving: number | undefined,
+    current: ReadResponse,
+    signal: CancelSignal,
+  ): Promise<RecordBatch> {
+    const { firstOffset, endOffset, epochs } = current
+    const isEstimate = surviving === undefined || surviving === from || surviving > endOffset
+    const offset = isEstimate ? await this.#verifiedFallback(partition, from, signal) : surviving
+    const to = Math.max(offset, firstOffset)
+    this.seek(partition, { offset: to, epochs })
+    const gap = { partition, from, to }
+    return {
+      partition,
+      offset: to,
+      records: [],
+      gap,
+      isEstimate,
+      epochs,
+      followsInterruption: true,
+    }
+  }
+
+  /** Returns 0 unless the partition still leads up to a fallback before `from`. */
+  async #verifiedFallback(partition: number, from: number, signal: CancelSignal): Promise<number> {
+    const fallback = this.#fallbackOf?.(partition)
+    if (fallback?.checksum === undefined || fallback.offset >= from) return 0
+    const { offset, checksum } = fallback
+    const found = await this.#recordsFrom(partition, offset, { checksum, length: 0 }, signal)
+    return (found && survivingOffset(fallback, found.epochs)) ?? 0
   }
 
   /** Returns undefined if the partition was rewound to before `from`. */
   async #recordsFrom(
     partition: number,
     from: number,
+    last: LastRecord | undefined,
     signal: CancelSignal,
   ): Promise<ReadResponse | undefined> {
     const { maxRecords } = this.#limits
-    const last = this.#last.get(partition)
     const isCheap = last !== undefined && last.length <= maxOverlapBytes
     if (from === 0 || (this.#checked.has(partition) && !isCheap)) {
       const found = await this.#readAt(partition, from, maxRecords, signal)
@@ -231,13 +292,16 @@ export class PartitionReader {
     }
   }
 
-  #read(
+  async #read(
     init: Partial<ReadRequest> & { partition: number },
     signal: CancelSignal,
   ): Promise<ReadResponse> {
-    const request = { ...this.#topic, ...init, maxBytes: this.#limits.maxBytes, earliest: true }
+    const { maxBytes } = this.#limits
+    const request = { ...this.#topic, ...init, maxBytes, earliest: true, withEpochs: true }
     const onRetry = () => this.#checked.delete(request.partition)
-    return this.#reads.request(signal, () => this.#reads.calls.read(request, signal, { onRetry }))
+    const read = () => this.#reads.calls.read(request, signal, { onRetry })
+    const { epochs = [], ...found } = await this.#reads.request(signal, read)
+    return { ...found, epochs }
   }
 
   #retried<T>(signal: CancelSignal, request: (retries: number) => Promise<T>): Promise<T> {

@@ -11,33 +11,47 @@ import {
 import { isAtRevision, type KeyValue, putOp, rangeOp } from '../../wire/index.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
+import { hasMovedBack, type Position } from './position.js'
 
-/** The offset of the next record to process, by partition. */
-export type Offsets = ReadonlyMap<number, number>
+/** The next record to process, by partition. */
+export type Positions = ReadonlyMap<number, Position>
 
 interface LoadedOffsets extends Pick<StoredTopic, 'partitionCount'> {
-  readonly offsets: Offsets
+  readonly positions: Positions
+  /** By partition, the offset from which a restore has set the stored one back. */
+  readonly setBackFrom: ReadonlyMap<number, number>
 }
+
+/** Gets a partition's position in the key, or undefined if the key no longer has one. */
+type MovedBackListener = (partition: number, position: Position | undefined) => void
 
 /** A named consumer's key. The consumer that started last owns it. Calls must not overlap. */
 export class StoredOffsets {
-  /** The checksum of the record before each offset, as loaded or to be saved. */
-  readonly checksums = new Map<number, readonly [offset: number, checksum: number]>()
   readonly #calls: StoreCalls
   readonly #key: Buffer
   readonly #name: string
+  readonly #onMovedBack: MovedBackListener
   readonly #owner = randomUUID()
+  /** Unless a restore intervenes, the key has these positions or later ones. */
+  #known = new Map<number, Position>()
   #revision = 0
   #isOwner = false
 
+  /** @param onMovedBack must apply the change to the positions that {@link save} was given */
   constructor(
     { calls, keys }: Pick<ClientContext<unknown>, 'calls' | 'keys'>,
     topic: string,
     name: string,
+    onMovedBack: MovedBackListener,
   ) {
     this.#calls = calls
     this.#name = `${offsetsFolder}${topic}/${name}`
     this.#key = keys.encode(this.#name)
+    this.#onMovedBack = onMovedBack
+  }
+
+  positionOf(partition: number): Position | undefined {
+    return this.#known.get(partition)
   }
 
   /**
@@ -45,58 +59,112 @@ export class StoredOffsets {
    * @throws MetastoreError `value-unreadable`
    */
   async load(topicId: number, signal: CancelSignal): Promise<LoadedOffsets | undefined> {
-    const [found] = (await this.#calls.range({ key: this.#key }, { signal })).kvs
+    const found = await this.#read(signal)
     if (found === undefined) return undefined
     const stored = this.#decode(found)
     this.#revision = found.modRevision
-    if (stored.topicId !== topicId) return { offsets: new Map() }
-    const entries = Object.entries(stored.offsets)
-    const offsets = new Map(entries.map(([partition, offset]) => [Number(partition), offset]))
-    for (const [partition, offset] of offsets) {
-      const known = stored.checksums?.[partition]
-      if (known?.[0] === offset) this.checksums.set(partition, known)
-    }
-    return { offsets, partitionCount: stored.partitionCount }
+    if (stored.topicId !== topicId) return { positions: new Map(), setBackFrom: new Map() }
+    this.#known = positionsIn(stored)
+    // A restore lowers the offset, and leaves the one beside the checksum.
+    const setBack = [...this.#known].flatMap(([partition, { offset }]) => {
+      const from = stored.checksums?.[partition]?.[0] ?? 0
+      return from > offset ? [[partition, from] as const] : []
+    })
+    const { partitionCount } = stored
+    return { positions: new Map(this.#known), setBackFrom: new Map(setBack), partitionCount }
   }
 
   /**
-   * The first call takes the name over. Offsets that the cluster has cleared are not stored again.
+   * Reports the offsets that have moved back.
+   * @throws MetastoreError `revision-mismatch` if the key is gone
+   */
+  async check(topic: StoredTopic, signal: CancelSignal): Promise<void> {
+    const found = await this.#read(signal)
+    if (found === undefined) throw this.#lostError()
+    if (!this.#isTakeover(found)) this.#followBack(topic, found)
+  }
+
+  /**
+   * The first call takes the name over. Offsets that the cluster has cleared are not stored again,
+   * and those that have moved back are reported instead of overwritten.
    * @throws MetastoreError `revision-mismatch` if another consumer has taken it since
    */
-  async save(topic: StoredTopic, offsets: Offsets): Promise<void> {
+  async save(topic: StoredTopic, positions: Positions): Promise<void> {
     const key = this.#key
-    const checksums = [...this.checksums].filter(([each, [offset]]) => offsets.get(each) === offset)
-    const stored: StoredValue = {
-      ...topic,
-      owner: this.#owner,
-      offsets: Object.fromEntries(offsets),
-      ...(checksums.length > 0 && { checksums: Object.fromEntries(checksums) }),
-    }
-    const success = [putOp({ key, value: Buffer.from(JSON.stringify(stored)) })]
     const failure = [rangeOp({ key })]
     for (;;) {
-      const unchanged = isAtRevision(key, this.#revision)
-      const request = { compare: [unchanged], success, failure }
-      const { succeeded, header, responses } = await this.#calls.txn(request, { repeatable: true })
+      const sent = new Map(positions)
+      // The write may apply although it fails.
+      for (const [partition, position] of sent)
+        if (hasMovedBack(this.#known.get(partition), position)) this.#known.set(partition, position)
+      // `snapshot restore` can reuse revisions, so the comparison may hold for another value.
+      const success = [putOp({ key, value: this.#encode(topic, sent), prevKv: true })]
+      const request = { compare: [isAtRevision(key, this.#revision)], success, failure }
+      const response = await this.#calls.txn(request, { repeatable: true })
+      const { succeeded, header, responses = [] } = response
       if (succeeded) {
         this.#revision = header?.revision ?? 0
         this.#isOwner = true
+        if (this.#followBack(topic, responses[0]?.responsePut?.prevKv)) continue
+        this.#known = sent
         return
       }
       const found = responses[0]?.responseRange?.kvs[0]
-      if (this.#isOwner && (found === undefined || this.#isTakeover(found))) {
-        const message = `the offsets in ${quote(this.#name)} were deleted or taken over by another consumer`
-        throw new MetastoreError('revision-mismatch', message)
-      }
+      if (this.#isOwner && (found === undefined || this.#isTakeover(found))) throw this.#lostError()
       const current = found && parseOffsets(found.value.toString())
       if (this.#isOwner && current?.isDeleted === true && current.topicId === topic.topicId) return
+      this.#followBack(topic, found)
       this.#revision = found?.modRevision ?? 0
     }
+  }
+
+  /** Returns whether any offset has moved back. */
+  #followBack({ topicId }: StoredTopic, found: KeyValue | undefined): boolean {
+    const stored = found && parseOffsets(found.value.toString())
+    if (stored?.topicId !== topicId || stored.isDeleted === true) return false
+    const positions = positionsIn(stored)
+    const moved = [...this.#known].filter(([partition, known]) =>
+      hasMovedBack(known, positions.get(partition)),
+    )
+    for (const [partition] of moved) {
+      const position = positions.get(partition)
+      if (position === undefined) this.#known.delete(partition)
+      else this.#known.set(partition, position)
+      this.#onMovedBack(partition, position)
+    }
+    return moved.length > 0
   }
 
   /** Not if it is our own write whose response was lost, or an older one that a restore brought back. */
   #isTakeover(found: KeyValue): boolean {
     return found.modRevision > this.#revision && this.#decode(found).owner !== this.#owner
+  }
+
+  #lostError(): MetastoreError {
+    const message = `the offsets in ${quote(this.#name)} were deleted or taken over by another consumer`
+    return new MetastoreError('revision-mismatch', message)
+  }
+
+  async #read(signal: CancelSignal): Promise<KeyValue | undefined> {
+    return (await this.#calls.range({ key: this.#key }, { signal })).kvs[0]
+  }
+
+  #encode(topic: StoredTopic, positions: Positions): Buffer {
+    const byPartition = <T>(fieldOf: (position: Position) => T | undefined) => {
+      const fields = [...positions].map(([partition, each]) => [partition, fieldOf(each)] as const)
+      const known = fields.filter((entry): entry is [number, T] => entry[1] !== undefined)
+      return known.length > 0 ? Object.fromEntries(known) : undefined
+    }
+    const stored: StoredValue = {
+      ...topic,
+      owner: this.#owner,
+      offsets: byPartition(({ offset }) => offset) ?? {},
+      checksums: byPartition(({ offset, checksum }) =>
+        checksum === undefined ? undefined : ([offset, checksum] as const),
+      ),
+      epochs: byPartition(({ offset, epochs }) => epochs.findLast((it) => it.offset < offset)?.id),
+    }
+    return Buffer.from(JSON.stringify(stored))
   }
 
   #decode({ value }: KeyValue): StoredValue {
@@ -105,4 +173,14 @@ export class StoredOffsets {
     const message = `${quote(this.#name)} does not contain consumer offsets: undo the change that overwrote them, or to start afresh, delete it or use another name`
     throw new MetastoreError('value-unreadable', message)
   }
+}
+
+function positionsIn({ offsets, checksums, epochs }: StoredValue): Map<number, Position> {
+  const positions = Object.entries(offsets).map(([partition, offset]) => {
+    const [checked, id] = [checksums?.[partition], epochs?.[partition]]
+    const checksum = checked?.[0] === offset ? checked[1] : undefined
+    const known = typeof id === 'string' ? [{ id, offset: 0 }] : []
+    return [Number(partition), { offset, checksum, epochs: known }] as const
+  })
+  return new Map(positions)
 }

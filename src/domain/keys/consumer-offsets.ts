@@ -8,12 +8,16 @@ export interface StoredTopic {
   readonly partitionCount?: number | undefined
 }
 
+type ByPartition<T> = Readonly<Record<string, T>>
+
 export interface StoredValue extends StoredTopic {
   /** Identifies the consumer that wrote it. */
   readonly owner: string
-  readonly offsets: Readonly<Record<string, number>>
+  readonly offsets: ByPartition<number>
   /** By partition, an offset and the CRC-32 of the record before it. Applies only while that is the stored offset. Absent before 0.9.0. */
-  readonly checksums?: Readonly<Record<string, readonly [offset: number, checksum: number]>>
+  readonly checksums?: ByPartition<readonly [offset: number, checksum: number]> | undefined
+  /** By partition, the ID of the epoch in which the record before the offset was appended. Absent before 0.10.0. */
+  readonly epochs?: ByPartition<string> | undefined
   /** Set by the cluster when it clears the offsets of a deleted topic. */
   readonly isDeleted?: boolean
 }

@@ -25,6 +25,7 @@ import type { BrokerContext } from './context.js'
 import { HealthMonitor } from './health/health-monitor.js'
 import { Heartbeat } from './health/heartbeat.js'
 import { acceptLocalLoss, impairmentOf } from './health/impairments.js'
+import { epochStartsOf } from './metadata/lineage.js'
 import { Metadata } from './metadata/metadata.js'
 import { partitionOf, topicIdOf } from './metadata/metadata-schema.js'
 import { QuorumlessPartitions } from './placement/quorumless-partitions.js'
@@ -267,7 +268,9 @@ export class LocalBroker {
       const found = await readAsLeader(groups, { groupId, read, roomBytes }, signal)
       // Access may have ended while the read waited.
       confirmAccess(auth, { ...request, admission: whileRunning(admission) })
-      return ReadResponse.encode(found)
+      // Unlike the member that forwards a read, the leader knows the epoch that it serves.
+      const epochs = read.withEpochs ? epochStartsOf(this.metadata.lineages.get(groupId)) : []
+      return ReadResponse.encode({ ...found, epochs })
     }
     if (request.exportRecords !== undefined)
       return this.#export(groupId, request.exportRecords, signal)

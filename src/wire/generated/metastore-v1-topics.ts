@@ -2507,6 +2507,7 @@ export interface ReadRequest {
   waitMs: number
   earliest: boolean
   topicId: number
+  withEpochs: boolean
 }
 
 // biome-ignore format: generated on one line
@@ -2523,6 +2524,7 @@ export const ReadRequest: ReadRequestCodec = {
     waitMs: init.waitMs ?? 0,
     earliest: init.earliest ?? false,
     topicId: init.topicId ?? 0,
+    withEpochs: init.withEpochs ?? false,
   }),
   encode: (message: ReadRequest) => {
     const writer = messageWriter.begin()
@@ -2543,6 +2545,7 @@ function readReadRequest(reader: Reader): ReadRequest {
   let waitMs = 0
   let earliest = false
   let topicId = 0
+  let withEpochs = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -2570,6 +2573,9 @@ function readReadRequest(reader: Reader): ReadRequest {
       case 64:
         topicId = reader.uint64()
         break
+      case 72:
+        withEpochs = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -2583,10 +2589,12 @@ function readReadRequest(reader: Reader): ReadRequest {
     waitMs,
     earliest,
     topicId,
+    withEpochs,
   }
 }
 
 function writeReadRequest(message: ReadRequest, writer: Writer): void {
+  if (message.withEpochs) writer.bool(72, message.withEpochs)
   if (message.topicId) writer.uint64(64, message.topicId)
   if (message.earliest) writer.bool(56, message.earliest)
   if (message.waitMs !== 0) writer.int32(48, message.waitMs)
@@ -2602,6 +2610,7 @@ export interface ReadResponse {
   nextOffset: number
   endOffset: number
   firstOffset: number
+  epochs: readonly PartitionEpoch[]
 }
 
 export const ReadResponse: MessageCodec<ReadResponse> = {
@@ -2611,6 +2620,7 @@ export const ReadResponse: MessageCodec<ReadResponse> = {
     nextOffset: init.nextOffset ?? 0,
     endOffset: init.endOffset ?? 0,
     firstOffset: init.firstOffset ?? 0,
+    epochs: init.epochs ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -2627,6 +2637,7 @@ function readReadResponse(reader: Reader): ReadResponse {
   let nextOffset = 0
   let endOffset = 0
   let firstOffset = 0
+  const epochs: PartitionEpoch[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -2642,6 +2653,12 @@ function readReadResponse(reader: Reader): ReadResponse {
       case 32:
         firstOffset = reader.int64()
         break
+      case 42: {
+        const outer = reader.enter()
+        epochs.push(readPartitionEpoch(reader))
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
@@ -2651,16 +2668,70 @@ function readReadResponse(reader: Reader): ReadResponse {
     nextOffset,
     endOffset,
     firstOffset,
+    epochs,
   }
 }
 
 function writeReadResponse(message: ReadResponse, writer: Writer): void {
+  for (let index = message.epochs.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePartitionEpoch(message.epochs[index] as PartitionEpoch, writer)
+    writer.message(42, mark)
+  }
   if (message.firstOffset !== 0) writer.int64(32, message.firstOffset)
   if (message.endOffset !== 0) writer.int64(24, message.endOffset)
   if (message.nextOffset !== 0) writer.int64(16, message.nextOffset)
   for (let index = message.records.length - 1; index >= 0; index--) {
     writer.bytes(10, message.records[index] as Buffer)
   }
+}
+
+export interface PartitionEpoch {
+  id: string
+  offset: number
+}
+
+export const PartitionEpoch: MessageCodec<PartitionEpoch> = {
+  name: 'metastore.v1.PartitionEpoch',
+  create: (init = {}) => ({
+    id: init.id ?? '',
+    offset: init.offset ?? 0,
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePartitionEpoch(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPartitionEpoch(new Reader(bytes)),
+  read: readPartitionEpoch,
+  write: writePartitionEpoch,
+}
+
+function readPartitionEpoch(reader: Reader): PartitionEpoch {
+  let id = ''
+  let offset = 0
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        id = reader.string()
+        break
+      case 16:
+        offset = reader.int64()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    id,
+    offset,
+  }
+}
+
+function writePartitionEpoch(message: PartitionEpoch, writer: Writer): void {
+  if (message.offset !== 0) writer.int64(16, message.offset)
+  if (message.id !== '') writer.string(10, message.id)
 }
 
 export interface WaitRequest {

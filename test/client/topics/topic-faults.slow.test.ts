@@ -1,156 +1,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { pause } from '../../../src/base/time/clock.js'
-import { ProcessRef } from '../../../src/base/time/process-ref.js'
-import { nextTurn } from '../../../src/base/time/timers.js'
-import { textClient } from '../../../src/client/index.js'
 import { errorOf } from '../../../src/client/transport/open-call.js'
 import { withOffsetsUpTo } from '../../../src/domain/keys/consumer-offsets.js'
 import { Producers } from '../../../src/topics/partitions/records/producers.js'
-import {
-  type AppendRequest,
-  Partition,
-  type ReadRequest,
-  Topic,
-  type WaitRequest,
-} from '../../../src/wire/index.js'
-import { FakeClock } from '../../support/fake-clock.js'
 import { take } from '../client-fixture.js'
-
-/** A topic in memory with the server's own deduplication, and a client of it. */
-class FakeTopic {
-  readonly clock = new FakeClock()
-  readonly logs: Buffer[][]
-  producers: Producers[]
-  firstOffset = 0
-  appends = 0
-  reads = 0
-  losesResponses = false
-  hasWait = true
-  /** Like the server, which looks for a leader for 10 s. */
-  holdsAppends = false
-  /** Each one makes the connection resend the waits in flight. */
-  restarts = 0
-  readBytes = 0
-  open = 0
-  mostOpen = 0
-  requests = 0
-  stored: { value: Buffer } | undefined
-  readonly offline = new Set<number>()
-  /** Thrown by the next requests of any kind. */
-  readonly errors: MetastoreError[] = []
-  readonly readErrors: MetastoreError[] = []
-  readonly client = textClient({
-    clock: this.clock,
-    timeoutMs: 10_000,
-    processRef: new ProcessRef(),
-    calls: {
-      watch: () => ({ create() {}, close() {} }),
-      range: async () => ({ kvs: this.stored ? [this.stored] : [] }),
-      txn: async ({ success }) => {
-        if (this.errors.length > 0) throw this.errors.shift()
-        this.stored = success[0].requestPut
-        return { succeeded: true }
-      },
-    },
-    rpc: {
-      call: async ({ path }, request, { signal, onRetry }) => {
-        this.requests++
-        this.mostOpen = Math.max(this.mostOpen, ++this.open)
-        try {
-          if (this.errors.length > 0) throw this.errors.shift()
-          return await this[path.split('/').at(-1)](request, signal, onRetry)
-        } finally {
-          this.open--
-        }
-      },
-    },
-  } as never)
-
-  constructor(...logs: string[][]) {
-    this.logs = logs.map((log) => log.map((text) => Buffer.from(text)))
-    this.producers = logs.map(() => new Producers())
-  }
-
-  get texts(): string[][] {
-    return this.logs.map((log) => log.map(String))
-  }
-
-  /** Lets time pass in steps, between which the client sends its waits. */
-  async run(durationMs: number): Promise<void> {
-    for (let ms = 0; ms < durationMs; ms += 50) {
-      await turns(3)
-      await this.clock.advance(50)
-    }
-  }
-
-  DescribeTopic() {
-    const partitions = this.logs.map((_, partition) =>
-      Partition.create({ partition, isOffline: this.offline.has(partition) }),
-    )
-    return { topic: Topic.create({ topicId: 7, partitionCount: this.logs.length, partitions }) }
-  }
-
-  DescribeQuorum() {
-    const { firstOffset } = this
-    const replicas = this.logs.map(({ length }, partition) => {
-      const state = this.offline.has(partition) ? 'candidate' : 'leader'
-      return { partition, state, firstOffset, endOffset: length }
-    })
-    return { replicas, failures: [] }
-  }
-
-  async Wait({ partitions }: WaitRequest, signal, onRetry) {
-    if (!this.hasWait) throw new MetastoreError('unimplemented')
-    let { restarts } = this
-    while (!signal.aborted) {
-      if (this.restarts > restarts) onRetry()
-      restarts = this.restarts
-      const ready = partitions.flatMap(({ partition, offset }, index) =>
-        this.offline.has(partition) || this.logs[partition].length === offset ? [] : [index],
-      )
-      if (ready.length > 0) return { ready }
-      await pause(this.clock, 50, signal)
-    }
-    throw new MetastoreError('context-canceled')
-  }
-
-  async Append({ partition, records, producerId, sequence }: AppendRequest, signal) {
-    this.appends++
-    if (this.holdsAppends && this.offline.has(partition)) await pause(this.clock, 10_000, signal)
-    if (this.offline.has(partition)) throw new MetastoreError('partition-leaderless')
-    const log = this.logs[partition]
-    const header = { producerId, sequence, dateMs: 0 }
-    const baseOffset = this.producers[partition].add(header as never, log.length)
-    if (typeof baseOffset !== 'number') throw baseOffset
-    if (baseOffset === log.length) log.push(...records)
-    if (this.losesResponses) throw new MetastoreError('leader-failed')
-    return { baseOffset }
-  }
-
-  Read({ partition, offset = 0, maxRecords, maxBytes }: ReadRequest) {
-    this.reads++
-    if (this.readErrors.length > 0) throw this.readErrors.shift()
-    const { firstOffset, logs } = this
-    const endOffset = logs[partition].length
-    if (offset > endOffset) throw new MetastoreError('offset-out-of-range')
-    if (this.offline.has(partition)) return new Promise(() => {})
-    const start = Math.max(offset, firstOffset)
-    let bytes = 0
-    const records = logs[partition].slice(start, start + maxRecords).filter(({ length }, index) => {
-      bytes += length
-      return index === 0 || bytes <= maxBytes
-    })
-    for (const { length } of records) this.readBytes += length
-    return { records, nextOffset: start + records.length, endOffset, firstOffset }
-  }
-}
-
-const numbers = (count: number): string[] => Array.from({ length: count }, (_, n) => String(n))
-
-async function turns(count: number): Promise<void> {
-  for (let turn = 0; turn < count; turn++) await nextTurn()
-}
+import { FakeTopic, numbers, turns } from './fake-topic.js'
 
 describe('a producer', () => {
   test('batches by partition, which is the CRC-32 of the key', async () => {
@@ -577,7 +431,7 @@ describe.each([true, false])('with autoCommit: %s, the next run after a restore'
 
   test('continues from an offset that the restore has set back', async () => {
     const { topic, next } = await afterCommit(['a', 'x', 'y'])
-    topic.stored = { value: Buffer.from(withOffsetsUpTo(String(topic.stored.value), () => 1)) }
+    topic.stored.value = Buffer.from(withOffsetsUpTo(String(topic.stored.value), () => 1))
     expect(await next()).toBe('x')
   })
 })

@@ -15,6 +15,12 @@ export interface Exception {
 export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
   '9af2316': [
     {
+      file: 'client/topics/stored-offsets.test.ts',
+      test: 'a consumer keeps its name when a restore',
+      reason:
+        'It calls a private class, and expects a wrong result: that a restored offset is overwritten.',
+    },
+    {
       file: 'cli/commands/run/supervisor.test.ts',
       test: 'a rolling change from 1 to 2: admit, ready, exit 0, ready',
       reason: 'It expects a wrong result: that a finished job rejects the change.',

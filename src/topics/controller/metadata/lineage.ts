@@ -4,13 +4,11 @@ import * as v from 'valibot'
 import { parseJson } from '../../../base/encoding/parse-json.js'
 import { currentFormat } from '../../../base/formats.js'
 import { withHexIds } from '../../../base/ids.js'
+import { type EpochStart, firstEpochId, partingOffset } from '../../../domain/keys/epochs.js'
 import { folders, groupIdOf, partitionOf, topicIdOf } from './metadata-schema.js'
 
-export interface Epoch {
-  /** The first epoch is named after a timeline of the cluster in which the topic was created. */
-  readonly id: string
-  /** The end offset with which it began. */
-  readonly offset: number
+/** The first epoch is named after a timeline of the cluster in which the topic was created. */
+export interface Epoch extends EpochStart {
   /** Its first Raft term. */
   readonly term: number
   /** Whether a quorum has vouched that it began with every acknowledged record. */
@@ -137,15 +135,17 @@ export function sharedOffset(
   other: readonly Epoch[],
   origins: readonly string[],
 ): number | undefined {
-  const nameOf = ({ id }: Epoch) => (origins.includes(id) ? '' : id)
-  const names = other.map(nameOf)
-  const shared = one.findLast((epoch) => names.includes(nameOf(epoch)))
-  if (shared === undefined) return undefined
-  const later = [
-    ...one.slice(one.indexOf(shared) + 1),
-    ...other.slice(names.indexOf(nameOf(shared)) + 1),
-  ]
-  return Math.min(...later.map(({ offset }) => offset))
+  const named = (epochs: readonly Epoch[]) =>
+    epochs.map(({ id, offset }) => ({ id: origins.includes(id) ? firstEpochId : id, offset }))
+  return partingOffset(named(one), named(other))
+}
+
+/** The epochs as readers get them, in which the first has the same name before and after a recovery. */
+export function epochStartsOf(lineage: Lineage | undefined): EpochStart[] {
+  return epochsOf(lineage, firstEpochId).map(({ id, offset, term }) => ({
+    id: term === 0 ? firstEpochId : id,
+    offset,
+  }))
 }
 
 /**
@@ -171,7 +171,5 @@ export function epochIdOf(lineage: Lineage | undefined): string {
 
 /** Like {@link sharedOffset}, for the records of the epoch that {@link epochIdOf} has named. */
 export function offsetOfEpoch(lineage: Lineage | undefined, id: string): number | undefined {
-  const epochs = epochsOf(lineage, '')
-  const first = epochs.flatMap((epoch) => (epoch.term === 0 ? epoch.id : []))
-  return sharedOffset(epochs, [{ id, offset: 0, term: 0 }], first)
+  return partingOffset(epochStartsOf(lineage), [{ id, offset: 0 }])
 }
