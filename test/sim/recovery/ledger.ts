@@ -78,7 +78,7 @@ const noticeMs = 1000
 const forkNoticeMs = 70_000
 
 /** A member stores its commit index with its rows, at most this long after a write. */
-const commitLagMs = 5000
+export const commitLagMs = 5000
 
 export class Ledger {
   readonly writes = new Map<string, Write>()

@@ -4,7 +4,7 @@ import { vi } from 'vitest'
 import * as keptHistory from '../../../../src/extras/backup/restore/kept-history.js'
 import { RevisionGaps } from '../../../../src/store/mvcc/rows/revision-gaps.js'
 import type { ExplorerBug } from '../../run/exploration.js'
-import type { Era, Group } from '../ledger.js'
+import { commitLagMs, type Era, type Group } from '../ledger.js'
 import type { Stage } from '../step.js'
 import { type ConnectedClient, connect } from './endpoints.js'
 import type { Program } from './program.js'
@@ -23,6 +23,8 @@ class Watcher {
   private keys = new Set<string>()
   /** The key of the last event. Until there is one, the watch may be at a write to any other key. */
   private last: string | undefined
+  /** The writes that a member held when it crashed, too soon to have stored their commit. */
+  private readonly unproven = new Set<string>()
   private ending: Error | undefined
   private stop: (() => void) | undefined
   /** The clusters that it has watched, or may have. */
@@ -58,8 +60,11 @@ class Watcher {
   }
 
   async check(): Promise<void> {
-    const { site } = this.stage
-    if (this.stage.oracle.groups.length === 0) return
+    const { site, oracle } = this.stage
+    for (const { keys, stoppedMs } of oracle.ledger.disks.values())
+      for (const key of keys)
+        if (stoppedMs - oracle.ledger.writes.get(key)?.atMs < commitLagMs) this.unproven.add(key)
+    if (oracle.groups.length === 0) return
     const isCurrent = () => this.group !== undefined && this.differences(this.group).length === 0
     await site.wait(catchUpMs, () => this.ending !== undefined || isCurrent())
     const { group, ending } = this
@@ -100,6 +105,7 @@ class Watcher {
     const { ledger } = this.stage.oracle
     if (!ledger.writes.has(this.last) || [...this.keys].some((key) => !keys.includes(key)))
       return false
+    if (this.unproven.has(this.last)) return false
     // `snapshot restore` compacts, as etcd's does.
     if (this.erasSince(this.last).some(({ procedure }) => procedure === 'restore')) return false
     // The clients of a cluster that gave this revision to another write look the same.
