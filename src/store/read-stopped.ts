@@ -37,6 +37,8 @@ export interface StoppedStore {
   readonly hasTopics: boolean
   readonly topicMetadata: readonly KeyValue[]
   readonly auth: AuthContents
+  readonly hasLeases: boolean
+  readonly lastGap: { readonly last: number; readonly next: number } | undefined
 }
 
 /**
@@ -95,6 +97,8 @@ export async function readStoppedStore(
     hasTopics,
     topicMetadata: hasTopics ? (await stateMachine.readsOf(program).range(reserved)).keyValues : [],
     auth: withRemovedNames(state.auth.contents, engine),
+    hasLeases: state.leases.size > 0,
+    lastGap: state.gaps.latest,
   }
 }
 

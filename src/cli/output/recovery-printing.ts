@@ -6,6 +6,7 @@ import {
   type RecoveryFacts,
 } from '../../extras/recovery/recover/facts.js'
 import type { RecoveryPlan, SeedPlan } from '../../extras/recovery/recover/plan.js'
+import { lossLines } from './loss-printing.js'
 import { formatTable } from './printing.js'
 
 export interface SourceRow {
@@ -101,7 +102,6 @@ const headings = {
 
 function restoreEffects({ keptAccess }: SeedPlan): string[] {
   return listLines('As with any restore:', [
-    'the history is compacted, so earlier changes can no longer be undone',
     ...(keptAccess
       ? []
       : ['users that were removed after the restored moment return, with working certificates']),
@@ -118,8 +118,8 @@ function accessLines({ access, keptAccess }: SeedPlan): string[] {
 
 export function accessJson(plan: RecoveryPlan): object | undefined {
   if (plan.action !== 'seed' || plan.access === undefined) return undefined
-  const { comparedWith = null, changes, unread, notes } = plan.access
-  return { comparedWith, kept: plan.keptAccess !== undefined, changes, unread, notes }
+  const { comparedWith = null, changes, droppedUsers, unread, notes } = plan.access
+  return { comparedWith, kept: plan.keptAccess !== undefined, changes, droppedUsers, unread, notes }
 }
 
 export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: RecoveryPlan): string[] {
@@ -139,6 +139,8 @@ export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: Recove
     ...listLines('Gives up:', plan.givesUp),
     ...(plan.action === 'seed' && !keepsData ? restoreEffects(plan) : []),
     ...(plan.action === 'seed' ? accessLines(plan) : []),
+    ...listLines('Losses in numbers:', plan.losses ? lossLines(plan.losses) : []),
+    ...listLines('Running programs:', plan.losses?.warnings ?? []),
   ]
 }
 

@@ -14,6 +14,7 @@ import {
 import { readConfigText, readConfiguration } from '../../../member/configuration/index.js'
 import { chooseDefaultDirectory } from '../../../system/default-directory.js'
 import { system } from '../../../system/index.js'
+import { lossJson } from '../../output/loss-printing.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
@@ -175,6 +176,7 @@ function report(
     sources: sourceRows(facts),
     givesUp,
     access: accessJson(plan),
+    ...('losses' in plan && plan.losses && lossJson(plan.losses)),
     next,
     setAside: result?.setAside,
     ...(dryRun && { dryRun }),

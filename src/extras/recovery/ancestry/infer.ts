@@ -39,7 +39,10 @@ export function isRelated(a: Extent, b: Extent): boolean {
 }
 
 /** Forcing and restoring skip terms. The other side may have used some of them in elections. */
-export function mayBeRecoveredSince(later: Extent, earlier: Extent): boolean {
+export function mayBeRecoveredSince(
+  later: Pick<Extent, 'end'>,
+  earlier: Pick<Extent, 'end'>,
+): boolean {
   return later.end.term - earlier.end.term >= unseenTerms / 2
 }
 

@@ -75,7 +75,7 @@ export function describeChanges(changes: AccessChanges): string[] {
   ]
 }
 
-function listNames(heading: string, names: readonly string[]): string[] {
+export function listNames(heading: string, names: readonly string[]): string[] {
   if (names.length === 0) return []
   const rest = names.length > maxNames ? ` and ${names.length - maxNames} more` : ''
   return [`${heading}: ${names.slice(0, maxNames).map(quote).join(', ')}${rest}`]

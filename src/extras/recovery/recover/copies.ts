@@ -47,6 +47,14 @@ export function copiesOf(facts: RecoveryFacts): Copy[] {
   return copies
 }
 
+/** The names of the members whose last write is unknown. */
+export function unreadPeers({ peers, name }: RecoveryFacts): string[] {
+  const unread = peers.filter((peer) =>
+    peer.kind === 'data' ? !peer.history : peer.kind === 'unreachable' && peer.name !== name,
+  )
+  return [...new Set(unread.map((peer) => peer.name))]
+}
+
 export function ownOffer(facts: RecoveryFacts): Offer {
   const { local, prepared } = facts
   return offerOf(facts, prepared, local.kind === 'data' ? local.history : undefined)

@@ -29,8 +29,8 @@ export interface RecoveryFacts {
   readonly local: LocalFacts
   /** What an earlier run has left for the next start. A seed whose data is gone is not ready. */
   readonly prepared?: RecoveryRecord | undefined
-  /** The users and roles of that run's restore. */
-  readonly restoredAuth?: AuthContents | undefined
+  /** That run's restore. */
+  readonly restored?: LocalData | undefined
   readonly peers: readonly PeerFacts[]
   /** The latest state of the configured backup. */
   readonly backup?: BackupFacts | undefined
@@ -58,6 +58,8 @@ export interface LocalData {
   readonly history: History
   /** Has password hashes, and so never leaves this machine. */
   readonly auth?: AuthContents
+  readonly lastGap?: Gap | undefined
+  readonly hasLeases?: boolean | undefined
   /** They differ from {@link members} while a membership change may be uncommitted. */
   readonly committedVoters?: readonly bigint[]
   /** Undefined without topics. */
@@ -76,6 +78,7 @@ export interface LocalData {
 export interface LocalReplica {
   readonly groupId: bigint
   readonly epochs: readonly Epoch[]
+  readonly firstOffset: number
   readonly committedOffset: number
   readonly endOffset: number
 }
@@ -150,6 +153,31 @@ export interface NamedSource {
   readonly untilMs?: number | undefined
   /** Where the restore ends. Whatever is unknown is 0. */
   readonly position: Position
+  /** Set for a snapshot. Those of a backup need a replay. */
+  readonly contents?: Contents
+}
+
+/** A recovery or restore has skipped the revisions after `last`, and continued from `next`. */
+export interface Gap {
+  readonly last: number
+  readonly next: number
+}
+
+/** By group ID. */
+export type Spans = ReadonlyMap<bigint, Pick<LocalReplica, 'firstOffset' | 'endOffset'>>
+
+/** What a source or a copy holds, for counting losses. Whatever was not read is undefined. */
+export interface Contents extends Pick<History, 'end' | 'memberIds'> {
+  /** A snapshot has none. */
+  readonly history?: History | undefined
+  readonly lastGap?: Gap | undefined
+  readonly hasLeases?: boolean | undefined
+  readonly standings?: Standings | undefined
+  readonly spans?: Spans | undefined
+  /** Set if it was replayed. */
+  readonly timeline?: string | undefined
+  /** The moment that it returns to, which may be later than its last write. */
+  readonly untilMs?: number | undefined
 }
 
 /** Whether the data directory holds an earlier run's restore, which has never served. */

@@ -38,7 +38,7 @@ import { nameFile, withSnapshot } from '../../backup/restore/restore.js'
 import { type PointRequest, planWithin } from '../../backup/restore/restore-point.js'
 import { findRecords } from '../../backup/restore/restore-topics.js'
 import { withAncestry } from '../ancestry/compare.js'
-import type { BackupFacts, NamedSource } from './facts.js'
+import type { BackupFacts, Contents, NamedSource } from './facts.js'
 
 type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
 
@@ -151,10 +151,17 @@ export function lookAtSnapshot(
   files: Pick<FileSystem, 'open'>,
 ): Promise<NamedSource> {
   const read = async (snapshot: EtcdSnapshot): Promise<NamedSource> => {
-    await snapshot.check(() => {}).catch(nameFile(location))
+    const { leases } = await snapshot.check(() => {}).catch(nameFile(location))
     const { members } = await snapshot.cluster()
     const position = { ...unknownPosition, revision: snapshot.revision }
-    const records = await findRecords(location, snapshot, await SavedTopics.read(snapshot), files)
+    const topics = await SavedTopics.read(snapshot)
+    const records = await findRecords(location, snapshot, topics, files)
+    const contents = {
+      ...snapshotContents(snapshot, members, await lastWriteMsOf(snapshot)),
+      hasLeases: leases > 0,
+      standings: topics.standings(),
+      spans: records?.summary.spans ?? new Map(),
+    }
     return {
       kind: 'snapshot',
       location,
@@ -162,9 +169,26 @@ export function lookAtSnapshot(
       hasRecords: records !== undefined,
       point: { kind: 'latest' },
       position,
+      contents,
     }
   }
   return withSnapshot(location, read, files)
+}
+
+export function snapshotContents(
+  { appliedIndex: index, appliedTerm: term, revision, compactedRevision }: EtcdSnapshot,
+  members: readonly ArchivedMember[],
+  timeMs = 0,
+): Contents {
+  const end = { index, term, revision: Math.max(revision, compactedRevision), timeMs }
+  return { end, memberIds: members.map(({ id }) => id) }
+}
+
+async function lastWriteMsOf(snapshot: EtcdSnapshot): Promise<number> {
+  let timeMs = 0
+  for await (const infos of snapshot.revisionInfos())
+    timeMs = infos.find(({ revision }) => revision === snapshot.revision)?.timeMs ?? timeMs
+  return timeMs
 }
 
 /** Contests the current timeline, which even an idle writer responds to. That changes no restore. */

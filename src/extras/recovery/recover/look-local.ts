@@ -37,7 +37,7 @@ type Environment = Pick<MemberEnvironment, 'clock' | 'disk'>
 export async function lookAtLocal(
   configuration: MemberConfiguration,
   environment: Environment,
-): Promise<Pick<RecoveryFacts, 'local' | 'prepared' | 'restoredAuth'>> {
+): Promise<Pick<RecoveryFacts, 'local' | 'prepared' | 'restored'>> {
   const place = locationOf(configuration, environment.disk)
   const location = place.dataDirectory
   const record = await readRecoveryRecord(place)
@@ -51,8 +51,8 @@ export async function lookAtLocal(
   const prepared = isSeed && found.kind !== 'data' ? { ...record, isReady: false } : record
   const moved = own?.copy && (await readWithReplicas(locationWithin(place, own.copy), environment))
   const local = isMoved ? moved || ({ kind: 'empty', location } as const) : found
-  const restoredAuth = isMoved && found.kind === 'data' ? found.auth : undefined
-  if (local.kind !== 'data') return { local, prepared, restoredAuth }
+  const restored = isMoved && found.kind === 'data' ? found : undefined
+  if (local.kind !== 'data') return { local, prepared, restored }
   const isForced = own?.isForced === true || (isSeed && !isMoved && record.stage === 'forcing')
   const history = own && (isForced || isMoved) ? own.history : local.history
   // A seed must not promise entries that its disk has lost since.
@@ -60,7 +60,7 @@ export async function lookAtLocal(
   return {
     local: { ...local, history, isForced, copy: own?.copy },
     prepared: isShort ? { ...prepared, isReady: false } : prepared,
-    restoredAuth,
+    restored,
   }
 }
 
@@ -89,7 +89,7 @@ async function readReplicas(
     const standing = topics.standings.get(groupId)
     if (standing === undefined || endOffset === firstOffset) return []
     const epochs = epochsOfCopy(copy, standing, topics.origins[0] ?? '')
-    return { groupId, epochs, endOffset, committedOffset: copy.committedOffset }
+    return { groupId, epochs, firstOffset, endOffset, committedOffset: copy.committedOffset }
   })
 }
 
@@ -138,7 +138,8 @@ async function readData(
     const options = { ...identity, engine, storage, pause: clock.nextTurn }
     const stored = await readStoppedStore(options).finally(() => engine.close())
     if (stored === undefined) return { kind: 'empty', location }
-    const { members, bootstrap, ancestry, committedVoters, auth, topicMetadata, ...log } = stored
+    const { auth, hasLeases, lastGap, topicMetadata, ...rest } = stored
+    const { members, bootstrap, ancestry, committedVoters, ...log } = rest
     const markers = new Markers(disk.fileSystem, location)
     const memberIds = members.map(({ id }) => id)
     const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []
@@ -156,6 +157,8 @@ async function readData(
       members,
       history,
       auth,
+      hasLeases,
+      lastGap,
       topics: log.hasTopics
         ? { standings: standingsIn(topicMetadata), origins: timelinesOf(clusterId, bootstrap) }
         : undefined,

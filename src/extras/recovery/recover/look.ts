@@ -33,7 +33,7 @@ export interface Run extends Pick<RecoveryFacts, 'command' | 'from' | 'isStartin
   readonly onProgress?: ArchiveRestoreOptions['onProgress'] | undefined
 }
 
-export type OwnFacts = Pick<RecoveryFacts, 'local' | 'prepared'>
+export type OwnFacts = Pick<RecoveryFacts, 'local' | 'prepared' | 'restored'>
 
 /** Findings that need not be read again. */
 interface Known extends Pick<RecoveryFacts, 'named' | 'backup'> {

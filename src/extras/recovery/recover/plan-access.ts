@@ -5,9 +5,9 @@ import type { AuthContents } from '../../../store/mvcc/index.js'
 import { hasTurnedAuthOff } from '../ancestry/auth-off.js'
 import { hasWritesOf, isGivenUp } from '../ancestry/compare.js'
 import { isRelated } from '../ancestry/infer.js'
-import { compareAccess, describeChanges } from './access-changes.js'
+import { compareAccess, describeChanges, listNames } from './access-changes.js'
 import { copiesOf } from './copies.js'
-import type { RecoveryFacts } from './facts.js'
+import type { Contents, RecoveryFacts } from './facts.js'
 import { type RecoveryPlan, type SeedPlan, stop } from './plan.js'
 
 /** The users and roles of one copy of the data. */
@@ -17,6 +17,8 @@ export interface AccessState {
   readonly revision: number
   /** A snapshot has none. */
   readonly history?: History | undefined
+  /** Unset if it is only a record of users and roles. */
+  readonly contents?: Contents | undefined
 }
 
 export interface AccessFacts {
@@ -82,14 +84,16 @@ export function planAccess(
   }
   if (doubt !== undefined) return stop('reject', doubt, [without])
   const highest = Math.max(...[source, ...others].map((each) => each.auth.revision))
+  const droppedUsers = changes?.returningUsers ?? []
   const notes = [
     'its users, roles and passwords are kept, and clients log in again',
     `authentication stays ${newest.auth.isEnabled ? 'on' : 'off'}`,
+    ...listNames('users that only the source has are dropped', droppedUsers),
     ...unknown,
   ]
   return {
     ...plan,
-    access: { ...access, notes, turnsAuthOff: wasOn && !newest.auth.isEnabled },
+    access: { ...access, notes, droppedUsers, turnsAuthOff: wasOn && !newest.auth.isEnabled },
     keptAccess: { ...newest.auth, revision: highest + authRaise },
   }
 }

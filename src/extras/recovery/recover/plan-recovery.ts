@@ -27,6 +27,7 @@ import {
   openClaim,
   type Seed,
   uncoveredBy,
+  unreadPeers,
   waivesLocal,
 } from './copies.js'
 import {
@@ -51,7 +52,8 @@ import {
   stop,
   writesOf,
 } from './plan.js'
-import { forkLosses, joinLosses, seedLosses } from './record-losses.js'
+import { countJoinLosses } from './plan-losses.js'
+import { forkLosses, joinLosses, joinOffsets, seedLosses } from './record-losses.js'
 
 /** A cluster that runs, or whose first member is about to start. */
 interface Cluster
@@ -281,7 +283,11 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
   const { local, command } = facts
   const { name, peerUrls, clusterId, histories, isRunning, reason, next } = cluster
   const join = { action: 'join', peerUrls, clusterId, isRunning, reason, next } as const
-  if (local.kind !== 'data') return { ...join, givesUp: damageLosses(facts) }
+  if (local.kind !== 'data') {
+    const found = { hasWrites: true, offsets: [], hasUnknownOffsets: local.kind === 'damaged' }
+    const losses = countJoinLosses(facts, histories, found)
+    return { ...join, givesUp: damageLosses(facts), losses }
+  }
   // A cluster that still lists a removed member has returned on old disks. It may have overwritten
   // acknowledged writes, so none of the local ones can be dismissed as uncommitted.
   const hasReverted =
@@ -289,11 +295,16 @@ function planJoin(facts: RecoveryFacts, cluster: Cluster): RecoveryPlan {
     cluster.live?.every(({ members }) => members.some(({ id }) => id === local.memberId))
   const own = hasReverted ? { ...local.history, committed: undefined } : local.history
   const hasWrites = histories.some((each) => hasWritesOf(each, own))
-  const records = cluster.live ? joinLosses(facts, cluster.live, hasWrites) : []
+  const offsets = cluster.live ? joinOffsets(facts, cluster.live, hasWrites) : []
   const hasConsent = histories.some(({ ancestry }) => isGivenUp(ancestry, own))
-  if (!hasWrites && !hasConsent) records.push(...forkLosses(facts, histories, isRunning))
+  const uncounted = hasWrites || hasConsent ? [] : forkLosses(facts, histories, isRunning)
+  const records = [...joinLosses(offsets), ...uncounted]
   const givesUp = [...(hasWrites ? [] : [writesOf('the local data', own)]), ...records]
-  if (givesUp.length === 0 || hasConsent || waivesLocal(facts)) return { ...join, givesUp }
+  if (givesUp.length === 0 || hasConsent || waivesLocal(facts)) {
+    const hasUnknownOffsets = !hasWrites && !cluster.live && (local.replicas?.length ?? 0) > 0
+    const losses = countJoinLosses(facts, histories, { hasWrites, offsets, hasUnknownOffsets })
+    return { ...join, givesUp, losses }
+  }
   return stop(
     'choose',
     `this member may have ${hasWrites ? 'topic records' : 'writes'} that the cluster of member ${name} lacks${records.map((loss) => recordLossClause + loss).join('')}`,
@@ -470,7 +481,7 @@ function seesRunning({ members, memberId }: RunningPeer, name: string): boolean 
 }
 
 function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryPlan {
-  const { local, backup, peers, name } = facts
+  const { local, backup } = facts
   if (
     chosen.kind === 'local' &&
     local.kind === 'data' &&
@@ -489,10 +500,7 @@ function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryP
   givesUp.push(...movedLosses(backup?.abandoned))
   givesUp.push(...seedLosses(facts, chosen.history))
   givesUp.push(...claimLosses(facts))
-  const unread = peers.filter((peer) =>
-    peer.kind === 'data' ? !peer.history : peer.kind === 'unreachable' && peer.name !== name,
-  )
-  const names = [...new Set(unread.map((peer) => peer.name))].join(', ')
+  const names = unreadPeers(facts).join(', ')
   if (names !== '') {
     givesUp.push(
       `any later writes on ${names}. If members are merely stopped, start them instead: that loses nothing`,

@@ -13,6 +13,7 @@ import { hasWritesOf } from '../ancestry/compare.js'
 import type { AccessChanges } from './access-changes.js'
 import { copiesOf, openClaim } from './copies.js'
 import type { NamedSource, RecoveryFacts, SourceKind } from './facts.js'
+import type { Losses } from './plan-losses.js'
 
 interface Explained {
   readonly reason: string
@@ -31,6 +32,8 @@ export interface SeedPlan extends Explained {
   readonly access?: AccessReport
   /** What `--keep-access` puts in place of the source's users and roles. It has password hashes. */
   readonly keptAccess?: AuthContents
+  /** Unset when a starting member repeats the plan. */
+  readonly losses?: Losses
 }
 
 /** How access differs from the newest state that could be read. It has only names, and can be printed. */
@@ -39,6 +42,8 @@ export interface AccessReport {
   readonly comparedWith: string | undefined
   /** Undefined if there is no comparison, or if the newest access is kept. */
   readonly changes?: AccessChanges | undefined
+  /** The users of the source that `--keep-access` does not keep. */
+  readonly droppedUsers?: readonly string[] | undefined
   /** The copies that may be newer still. */
   readonly unread: readonly string[]
   readonly turnsAuthOff: boolean
@@ -51,6 +56,7 @@ export interface JoinPlan extends Explained {
   readonly clusterId: bigint
   /** False while the cluster's first member has yet to serve. */
   readonly isRunning: boolean
+  readonly losses: Losses
 }
 
 type Refusal = 'begin-elsewhere' | 'choose' | 'reject'

@@ -12,24 +12,26 @@ import {
 import { hasWritesOf } from '../ancestry/compare.js'
 import { copiesOf } from './copies.js'
 import type { BackupFacts, LocalReplica, NamedSource, RecoveryFacts, RunningPeer } from './facts.js'
+import type { LostOffsets } from './lost-offsets.js'
 import { describeEnd } from './plan.js'
 
 /** What the local replicas have that a running cluster will not take from them. */
-export function joinLosses(
+export function joinOffsets(
   { local }: RecoveryFacts,
   peers: readonly RunningPeer[],
   hasWrites: boolean,
-): string[] {
+): LostOffsets[] {
   if (local.kind !== 'data' || local.topics === undefined) return []
   const { standings, origins } = local.topics
   const [peer] = peers
     .filter(({ lineages }) => lineages !== undefined)
     .sort((a, b) => (b.history?.end.revision ?? 0) - (a.history?.end.revision ?? 0))
-  const loses = ({ groupId, epochs, endOffset, committedOffset }: LocalReplica): boolean => {
+  /** Undefined if nothing is lost. */
+  const keptOffset = ({ groupId, epochs, endOffset, committedOffset }: LocalReplica) => {
     // Releases before 0.9.0 take no partitions.
-    if (peer?.lineages === undefined) return true
+    if (peer?.lineages === undefined) return 0
     // A cluster that has every local write has deleted the topic since.
-    if (!peer.lineages.has(groupId)) return !hasWrites
+    if (!peer.lineages.has(groupId)) return hasWrites ? undefined : 0
     const lineage = peer.lineages.get(groupId)
     const theirs = [
       ...epochsOf(lineage, peer.history?.origins[0] ?? ''),
@@ -40,12 +42,20 @@ export function joinLosses(
     const at = theirs.findIndex((epoch) => sharedOffset([epoch], epochs, origins) === Infinity)
     const next = at < 0 ? undefined : theirs[at + 1]
     const isVouched = next?.isComplete && next.offset === kept
-    return kept < (isVouched ? committedOffset : endOffset)
+    return kept < (isVouched ? committedOffset : endOffset) ? kept : undefined
   }
-  const lost = (local.replicas ?? []).filter(loses)
-  return lost.length > 0
-    ? [`the records that only the local data has in ${nameLocal(local, lost)}`]
-    : []
+  return (local.replicas ?? []).flatMap((replica) => {
+    const { groupId, firstOffset, endOffset } = replica
+    const kept = keptOffset(replica)
+    if (kept === undefined) return []
+    const [topic, partition] = [standings.get(groupId)?.topic ?? '', partitionOf(groupId)]
+    return { topic, partition, first: Math.max(kept, firstOffset), last: endOffset - 1 }
+  })
+}
+
+export function joinLosses(lost: readonly LostOffsets[]): string[] {
+  const names = namePartitions(lost.map(({ topic, partition }) => `${topic}/${partition}`))
+  return lost.length > 0 ? [`the records that only the local data has in ${names}`] : []
 }
 
 /** Whether a source excludes all later records, wherever they are. */
@@ -74,26 +84,15 @@ export function forkLosses(
 /** What a seed gives up. Only the local data shows which partitions there are. @param source is undefined if it is named */
 export function seedLosses(facts: RecoveryFacts, source: History | undefined): string[] {
   const { local, named, name, backup } = facts
-  if (!copiesOf(facts).some(({ history }) => history.hasTopics)) return []
+  if (!showsTopics(facts)) return []
   const standings = local.kind === 'data' ? [...(local.topics?.standings ?? [])] : []
   const naming = (some: typeof standings) =>
     nameLocal(
       local,
       some.map(([groupId]) => ({ groupId })),
     )
-  if (named !== undefined && isReturn(named)) {
-    const where = standings.length > 0 ? ` in ${naming(standings)}` : ''
-    if (named.kind === 'backup') {
-      const end = named.untilMs ? new Date(named.untilMs).toISOString() : describeEnd(named)
-      return [`any topic records after ${end}${where}`]
-    }
-    return [
-      named.hasRecords
-        ? `the topic records since the last restored snapshot that includes records`
-        : `all topic records: the snapshot has none, so every partition starts empty`,
-      ...(where ? [`any later records${where}`] : []),
-    ]
-  }
+  if (named !== undefined && isReturn(named))
+    return returnLosses(named, standings.length > 0 ? ` in ${naming(standings)}` : '')
   if (local.kind !== 'data') {
     const dropsHistory =
       source && copiesOf(facts).some(({ history }) => !hasWritesOf(source, history))
@@ -123,6 +122,24 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   return [
     ...losses,
     `any records in ${naming(elsewhere)} that are only on ${machines}${saved}, unless you recover those machines too. The partitions wait for them`,
+  ]
+}
+
+/** A backup or a snapshot shows its topics only once it is read. */
+export function showsTopics(facts: RecoveryFacts): boolean {
+  return copiesOf(facts).some(({ history }) => history.hasTopics)
+}
+
+export function returnLosses(named: NamedSource, where = ''): string[] {
+  if (named.kind === 'backup') {
+    const end = named.untilMs ? new Date(named.untilMs).toISOString() : describeEnd(named)
+    return [`any topic records after ${end}${where}`]
+  }
+  return [
+    named.hasRecords
+      ? `the topic records since the last restored snapshot that includes records`
+      : `all topic records: the snapshot has none, so every partition starts empty`,
+    ...(where ? [`any later records${where}`] : []),
   ]
 }
 

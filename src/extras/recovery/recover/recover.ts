@@ -13,7 +13,7 @@ import { checkStart, type StartCheck } from './check-start.js'
 import { ownOffer } from './copies.js'
 import { type RecoveryFacts, runningPeers } from './facts.js'
 import { look, type Run } from './look.js'
-import { AccessReview } from './look-access.js'
+import { SourceReview } from './look-sources.js'
 import type { RecoveryPlan } from './plan.js'
 import { planRecovery, rejectIfRunning } from './plan-recovery.js'
 import { Register } from './register.js'
@@ -120,14 +120,14 @@ export async function recover(
 async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery> {
   const { isDryRun, confirm, keepsAccess = false } = request
   const { configuration, environment, register } = run
-  const access = new AccessReview(run, keepsAccess)
+  const review = new SourceReview(run, keepsAccess)
   let facts = await look(run)
   const hadOffered = hasOffer(facts)
   let confirmed: string | undefined
   for (;;) {
     if (!isDryRun) await updateOffer(register, facts, hadOffered)
     facts = { ...facts, writeProblem: register.problem }
-    const plan = await access.complete(facts, planRecovery(facts))
+    const plan = await review.complete(facts, planRecovery(facts))
     if (plan.action !== 'seed' && plan.action !== 'join') return { facts, plan, isDone: false }
     if (summaryOf(facts, plan) === confirmed) {
       const result = await carryOut(run, facts, plan)
@@ -181,5 +181,7 @@ function summaryOf({ backup }: RecoveryFacts, plan: RecoveryPlan): string {
   const { source, access } = plan.action === 'seed' ? plan : {}
   // The text of a failure can differ each time.
   const effects = [access?.comparedWith, access?.changes, access?.unread.length]
-  return JSON.stringify([plan.action, source, plan.givesUp, effects, backup?.kind])
+  // The losses are left out, because a backup that another cluster writes to never stops growing.
+  const dropped = access?.droppedUsers
+  return JSON.stringify([plan.action, source, plan.givesUp, effects, dropped, backup?.kind])
 }

@@ -25,6 +25,7 @@ import { ownOffer, withStoppedPeers } from './copies.js'
 import type { RecoveryFacts } from './facts.js'
 import { look, lookAtConfigured, type OwnFacts, type Run } from './look.js'
 import { lookAtLocal } from './look-local.js'
+import { startWarnings } from './plan-losses.js'
 import { planResumption, planWithoutBackup } from './plan-resumption.js'
 import { consentTo, withFork } from './records.js'
 import { Register } from './register.js'
@@ -161,6 +162,8 @@ function confirmation(startup: ConnectedStartup, own: OwnFacts, hasPeers: boolea
     const run = runOf(startup)
     const facts = await look(run, { own, backup: await readBackup(run, own) })
     if (planResumption(facts).kind !== 'seed') throw new RecoveryChanged()
+    for (const hint of startWarnings(facts))
+      startup.environment.logger.warn('the recovery may have lost writes', { hint })
   }
 }
 

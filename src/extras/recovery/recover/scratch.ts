@@ -13,6 +13,16 @@ import type { Run } from './look.js'
 
 const maxMemoryBytes = 32 * 1024 * 1024
 
+export async function fitsInMemory(
+  target: Target,
+  plan: Plan,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  // The replay may get around damage, or end before it.
+  const bytes = await estimatePeakBytes(target, plan, signal).catch(() => Number.POSITIVE_INFINITY)
+  return bytes <= maxMemoryBytes
+}
+
 /** A large replay uses the disk that the restore will need. The next run removes what a crash leaves there. */
 export async function withScratch<T>(
   { configuration, environment }: Pick<Run, 'configuration' | 'environment'>,
@@ -21,9 +31,7 @@ export async function withScratch<T>(
   work: (workspace: Workspace) => Promise<T>,
 ): Promise<T> {
   const { disk, random, signal } = environment
-  // The replay may get around damage, or end before it.
-  const bytes = await estimatePeakBytes(target, plan, signal).catch(() => Number.POSITIVE_INFINITY)
-  if (bytes <= maxMemoryBytes) return work({ engine: new MemoryEngine() })
+  if (await fitsInMemory(target, plan, signal)) return work({ engine: new MemoryEngine() })
   const files = disk.fileSystem
   const { dataDirectory } = locationOf(configuration, disk)
   const staged = join(dataDirectory, stagedFolderName)

@@ -39,6 +39,12 @@ test('recover shows its findings, and acts only on a stopped member after a yes'
       { kind: 'local', revision: 3 },
       { kind: 'snapshot', revision: 2 },
     ],
+    losses: {
+      revisions: [{ copies: ['the local data'], count: 1, after: 2, last: 3 }],
+      records: [],
+      unknown: { revisions: false, records: false },
+    },
+    warnings: [expect.stringContaining('restart their clients')],
   })
   expect(await runLine(line, {})).toMatchObject({
     code: 0,

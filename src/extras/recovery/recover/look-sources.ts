@@ -1,4 +1,4 @@
-// Reads the users and roles of a seed's source, and of every copy that may be newer.
+// Reads a seed's source, and every copy that may be newer, for what the plan says of access and losses.
 
 import {
   type Catalogue,
@@ -7,6 +7,7 @@ import {
   planRestore,
   readCatalogue,
   snapshotDateMs,
+  unforkedId,
 } from '../../../archive/format/index.js'
 import { replayPlan } from '../../../archive/replay/index.js'
 import {
@@ -17,13 +18,16 @@ import {
 } from '../../../archive/target/index.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
-import { decodeAccess, withRemovedNames } from '../../../store/mvcc/index.js'
+import { decodeAccess, type KeyValueState, withRemovedNames } from '../../../store/mvcc/index.js'
+import { SavedTopics } from '../../../topics/backup/index.js'
 import { withSnapshot } from '../../backup/restore/restore.js'
 import { planWithin } from '../../backup/restore/restore-point.js'
 import { ownOffer } from './copies.js'
-import type { RecoveryFacts } from './facts.js'
+import type { Contents, LocalData, RecoveryFacts, Spans } from './facts.js'
 import type { RestoreSource, Run } from './look.js'
-import { historyOf } from './look-backup.js'
+import { historyOf, snapshotContents } from './look-backup.js'
+import { archivedSpans, restoredSpans, withLocalRecords } from './look-records.js'
+import { contentsOf, localContents } from './lost-revisions.js'
 import type { RecoveryPlan, SeedPlan } from './plan.js'
 import {
   type AccessFacts,
@@ -32,15 +36,18 @@ import {
   planAccess,
   rejectIfUnkept,
 } from './plan-access.js'
-import { withScratch } from './scratch.js'
+import { countSeedLosses } from './plan-losses.js'
+import { isReturn, returnLosses, showsTopics } from './record-losses.js'
+import { fitsInMemory, withScratch } from './scratch.js'
 
 type Findings = { readonly others: AccessState[]; readonly unread: string[] }
 
 /** Completes the plans of one run. A replay can take long, so none is repeated. */
-export class AccessReview {
+export class SourceReview {
   readonly #run: Run
   readonly #keepsAccess: boolean
   readonly #read = new Map<string, AccessState>()
+  readonly #measured = new Map<string, Spans>()
 
   constructor(run: Run, keepsAccess: boolean) {
     this.#run = run
@@ -49,7 +56,45 @@ export class AccessReview {
 
   async complete(facts: RecoveryFacts, plan: RecoveryPlan): Promise<RecoveryPlan> {
     if (plan.action !== 'seed') return this.#keepsAccess ? rejectIfUnkept(facts, plan) : plan
-    return planAccess(facts, plan, await this.#look(facts, plan), this.#keepsAccess)
+    const found = await this.#look(facts, plan)
+    const checked = planAccess(facts, plan, found, this.#keepsAccess)
+    return checked.action === 'seed' ? this.#withLosses(facts, checked, found) : checked
+  }
+
+  async #withLosses(facts: RecoveryFacts, plan: SeedPlan, found: AccessFacts): Promise<SeedPlan> {
+    const { named, local } = facts
+    const read = found.others.flatMap(({ label, contents }) =>
+      contents ? { ...contents, label: label.replace(/^the end of /, '') } : [],
+    )
+    let source = found.source?.contents ?? (await this.#endOfBackup(facts, found))
+    const isBack = named !== undefined && isReturn(named)
+    if (source && !isBack) source = { ...source, spans: undefined }
+    else if (source?.spans && named?.kind === 'backup' && local.kind === 'data')
+      source = { ...source, spans: await this.#measure(local, source) }
+    const losses = countSeedLosses(facts, source, read)
+    const hasTopics = [source, ...read].some((each) => each?.standings?.size)
+    const records = isBack && hasTopics && !showsTopics(facts) ? returnLosses(named) : []
+    return { ...plan, givesUp: [...plan.givesUp, ...records], losses }
+  }
+
+  async #measure(local: LocalData, source: Contents): Promise<Spans> {
+    const key = JSON.stringify([local.history.end, source.end, source.untilMs])
+    const spans = this.#measured.get(key) ?? (await withLocalRecords(this.#run, local, source))
+    this.#measured.set(key, spans)
+    return spans
+  }
+
+  /** Only a replay shows its leases and topics, which is not worth doubling the time of a large restore. */
+  async #endOfBackup({ backup }: RecoveryFacts, found: AccessFacts): Promise<Contents | undefined> {
+    const { configured: target, environment } = this.#run
+    if (!found.isAtEnd || target === undefined || backup?.kind !== 'data') return undefined
+    const replayed = await this.#optional(async () => {
+      const catalogue = await readCatalogue(target, environment.signal)
+      const plan = planRestore(catalogue, { kind: 'latest' }, backup.timeline)
+      const isSmall = await fitsInMemory(target, plan, environment.signal)
+      return isSmall ? this.#replay(target, catalogue, plan) : undefined
+    })
+    return replayed?.contents ?? contentsOf(backup.history)
   }
 
   async #look(facts: RecoveryFacts, plan: SeedPlan): Promise<AccessFacts> {
@@ -79,15 +124,17 @@ export class AccessReview {
 
   async #readSource(facts: RecoveryFacts, plan: SeedPlan): Promise<AccessState | undefined> {
     const { configured, source, environment } = this.#run
-    const { backup, restoredAuth: auth } = facts
+    const { backup, restored, named } = facts
     const label = 'the source'
     if (plan.isRestored) {
       const { history } = ownOffer(facts)
-      return auth && history && { label, auth, history, revision: history.end.revision }
+      if (restored?.auth === undefined || history === undefined) return undefined
+      const contents = { ...localContents(restored), ...contentsOf(history), lastGap: undefined }
+      return { label, auth: restored.auth, history, revision: history.end.revision, contents }
     }
     if (source?.kind === 'snapshot') {
       const read = async ({ auth, revision }: EtcdSnapshot) => ({ label, auth, revision })
-      return withSnapshot(source.path, read, source.files)
+      return { ...(await withSnapshot(source.path, read, source.files)), contents: named?.contents }
     }
     const timeline = backup?.kind === 'data' ? backup.timeline : undefined
     const request =
@@ -95,7 +142,7 @@ export class AccessReview {
     if (request === undefined) return undefined
     const catalogue = await readCatalogue(request.target, environment.signal)
     const restore = planWithin(catalogue, request, environment.clock.dateMs())
-    return { ...(await this.#replay(request.target, restore)), label }
+    return { ...(await this.#replay(request.target, catalogue, restore)), label }
   }
 
   /** A named backup goes on after the point, and a snapshot may have newer backups in its directory. */
@@ -131,8 +178,12 @@ export class AccessReview {
         if (periods.length === 0 && unreadable === undefined) continue
         const name = `the end of ${timelines.size > 1 ? `timeline ${id} of ` : ''}${label}`
         await this.#attempt(found, name, async () => {
-          const state = await this.#replay(target, planRestore(catalogue, { kind: 'latest' }, id))
-          found.others.push({ ...state, label: name })
+          const plan = planRestore(catalogue, { kind: 'latest' }, id)
+          const state = await this.#replay(target, catalogue, plan)
+          const { contents } = state
+          const spans =
+            contents && (await this.#optional(() => archivedSpans(target, contents, signal)))
+          found.others.push({ ...state, label: name, contents: contents && { ...contents, spans } })
         })
       }
       await this.#addSnapshot(found, target, catalogue)
@@ -151,29 +202,49 @@ export class AccessReview {
       if (found.others.some((each) => each.revision > revision)) return
       if (!this.#read.has(label)) await snapshot.checkChecksum()
       this.#read.set(label, { label, auth, revision })
-      found.others.push({ label, auth, revision })
+      const contents = snapshotContents(snapshot, (await snapshot.cluster()).members)
+      found.others.push({ label, auth, revision, contents })
     })
   }
 
-  async #replay(target: Target, plan: Plan): Promise<AccessState> {
+  async #replay(target: Target, catalogue: Catalogue, plan: Plan): Promise<AccessState> {
     const { environment, onProgress } = this.#run
     const { signal } = environment
     const key = JSON.stringify([target.locate(), plan.timeline.id, plan.point, plan.through])
     const state =
       this.#read.get(key) ??
       (await withScratch(this.#run, target, plan, async (workspace) => {
-        const { state, index, term, revision, timeMs } = await replayPlan({
+        let baseTopics = new SavedTopics(new Map(), new Map())
+        const replayed = await replayPlan({
           target,
           workspace,
           plan,
           signal,
           onRead: onProgress,
+          onLoaded: async (state) => {
+            baseTopics = await topicsOf(state)
+          },
           onProgress: (done, total) => onProgress?.('replaying', done, total),
         })
+        const { state, index, term, revision, timeMs } = replayed
         const end = index === plan.through.index ? plan.through : { index, term, revision, timeMs }
         const history = await historyOf(target, plan.timeline, end, signal)
         const auth = withRemovedNames(state.auth.contents, workspace.engine)
-        return { label: '', auth, revision, history }
+        const topics = await topicsOf(state)
+        const records = await this.#optional(async () =>
+          plan.point.kind === 'latest'
+            ? {}
+            : restoredSpans(target, catalogue, { replayed, baseTopics, topics }, signal),
+        )
+        const contents = {
+          ...contentsOf(history),
+          ...records,
+          lastGap: state.gaps.latest,
+          hasLeases: state.leases.size > 0,
+          standings: records && topics.standings(),
+          timeline: unforkedId(plan.timeline),
+        }
+        return { label: '', auth, revision, history, contents }
       }))
     this.#read.set(key, state)
     return state
@@ -188,12 +259,23 @@ export class AccessReview {
       return undefined
     })
   }
+
+  /** What only the counts need may be unreadable without hiding the users. */
+  #optional<T>(read: () => Promise<T>): Promise<T | undefined> {
+    return this.#attempt({ others: [], unread: [] }, '', read)
+  }
 }
 
 function localState({ local }: RecoveryFacts): AccessState | undefined {
   if (local.kind !== 'data' || local.auth === undefined) return undefined
   const { auth, history } = local
-  return { label: 'the local data', auth, history, revision: history.end.revision }
+  const contents = localContents(local)
+  return { label: contents.label, auth, history, revision: history.end.revision, contents }
+}
+
+async function topicsOf(state: KeyValueState): Promise<SavedTopics> {
+  if (state.reservation.isReserved) return SavedTopics.ofState(state)
+  return new SavedTopics(new Map(), new Map())
 }
 
 /** What an earlier run has kept stands in for a backup that it could still read. */
