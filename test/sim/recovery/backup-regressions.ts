@@ -40,4 +40,9 @@ export const backupRegressions = [
     seed: 1,
     steps: '1 backup topics: retention 1, wait, backup-lose 2, backup-lose 15',
   },
+  {
+    fault: 'accept-loss ignores the timelines before one that the archive has lost',
+    seed: 41000286,
+    steps: '5 backup wal topics: race, start abde, backup-old, damage a',
+  },
 ]

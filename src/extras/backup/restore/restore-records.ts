@@ -121,14 +121,21 @@ function summaryOf({ spans }: RecordsPlan, saved: RecordsSummary): RecordsSummar
   return { ...saved, spans, checksum: changed.length === 0 ? saved.checksum : hash.digest() }
 }
 
-/** A timeline, followed by those that its cluster was recovered or restored from. */
-export function savedHistoriesOf({ timelines }: Catalogue, latest: Timeline): SavedHistory[] {
+/**
+ * A timeline, followed by those that its cluster was recovered or restored from.
+ * @param ancestors name those timelines, oldest first, in case the archive has lost one between them
+ */
+export function savedHistoriesOf(
+  { timelines }: Catalogue,
+  latest: Timeline,
+  ancestors: readonly string[] = [],
+): SavedHistory[] {
+  const named = (id: string | undefined) =>
+    timelines.filter((each) => unforkedId(each) === id && each.clusterId === latest.clusterId)
   const line = new Set([latest])
   // The iteration also visits what it adds.
-  for (const { lineage, clusterId } of line) {
-    for (const each of timelines)
-      if (unforkedId(each) === lineage?.parent && each.clusterId === clusterId) line.add(each)
-  }
+  for (const { lineage } of line) for (const each of named(lineage?.parent)) line.add(each)
+  for (const each of [...ancestors].reverse().flatMap(named)) line.add(each)
   return [...line].map((timeline) => ({
     timeline: unforkedId(timeline),
     snapshots: timeline.periods

@@ -43,28 +43,35 @@ export async function readSetAsideDisks(
   return disks
 }
 
-/** @param origins are the timelines that this cluster can have written, oldest first */
+/** Timeline IDs, oldest first. */
+export interface Descent {
+  /** Those that this cluster can have written. */
+  readonly origins: readonly string[]
+  /** Those that its recoveries began with. */
+  readonly ancestors: readonly string[]
+}
+
 async function findHistories(
   shared: SharedTarget,
-  origins: readonly string[],
+  { origins, ancestors }: Descent,
 ): Promise<SavedHistory[]> {
   const catalogue = await readCatalogue(shared.target, shared.signal)
   const latest = origins
     .flatMap((id) => catalogue.timelines.filter((each) => unforkedId(each) === id))
     .at(-1)
-  if (latest !== undefined) return savedHistoriesOf(catalogue, latest)
+  if (latest !== undefined) return savedHistoriesOf(catalogue, latest, ancestors)
   const saved = (await listBackups(shared)).filter(({ state }) => state === 'saved')
   return [{ snapshots: saved.map(({ snapshot }) => snapshot).reverse() }]
 }
 
 export async function readSavedEnds(
   shared: SharedTarget,
-  origins: readonly string[],
+  descent: Descent,
   wanted: Standings,
 ): Promise<Map<bigint, number>> {
   const reader = new RecordReader(shared.target, shared.signal)
   const ends = new Map<bigint, number>()
-  for (const { timeline } of await findHistories(shared, origins)) {
+  for (const { timeline } of await findHistories(shared, descent)) {
     if (timeline === undefined || ends.size === wanted.size) break
     for (const [id, { epoch, endOffset }] of (await reader.tip(timeline)).cursors) {
       const standing = wanted.get(id)
@@ -77,12 +84,12 @@ export async function readSavedEnds(
 
 export async function readSavedCopies(
   shared: SharedTarget,
-  origins: readonly string[],
+  descent: Descent,
   wanted: Standings,
 ): Promise<SavedCopies> {
   const plan = await planRecords({
     ...shared,
-    histories: await findHistories(shared, origins),
+    histories: await findHistories(shared, descent),
     wanted,
   })
   const unread = plan.failures.find(({ code }) => code !== 'data-corrupt')

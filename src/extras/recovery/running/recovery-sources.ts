@@ -43,7 +43,12 @@ function backupSourceOf(
   { environment, store, peers, identity }: OpenedData,
   target: Target,
 ): RecoverySources['backup'] {
-  const origins = () => timelinesOf(identity.clusterId, store.recorded.bootstrap)
+  const descent = () => ({
+    origins: timelinesOf(identity.clusterId, store.recorded.bootstrap),
+    ancestors: (decodeAncestry(store.recorded.ancestry) ?? []).flatMap(
+      ({ parent }) => parent.origins,
+    ),
+  })
   const shared = (signal: CancelSignal) => ({
     target: new TargetCalls(environment.clock, signal).limitReads(target, readTimeoutMs),
     owner: peers.directory,
@@ -52,8 +57,8 @@ function backupSourceOf(
   })
   return {
     ends: async (wanted, signal) =>
-      (await loadRecovery()).readSavedEnds(shared(signal), origins(), wanted),
+      (await loadRecovery()).readSavedEnds(shared(signal), descent(), wanted),
     read: async (wanted, signal) =>
-      (await loadRecovery()).readSavedCopies(shared(signal), origins(), wanted),
+      (await loadRecovery()).readSavedCopies(shared(signal), descent(), wanted),
   }
 }
