@@ -28,6 +28,8 @@ export interface StatusOptions {
 }
 
 const defaultTimeoutMs = 3000
+const allDownAdvice =
+  'no member responds: check the endpoints and the network, and restart any stopped members with their usual settings and data'
 
 interface Connection {
   readonly rpc: Rpc
@@ -105,13 +107,13 @@ class StatusQuery {
     const responder = firstOf(endpoints.map((each) => this.#statusAt(each).then(() => each))).catch(
       () => undefined,
     )
-    const { header, members, source } = await firstOf(
+    const { header, members, source } = await Promise.any(
       endpoints.map(async (source) => ({
         ...(await this.#listMembers(source)),
         source,
       })),
-    ).catch(async (error: unknown) => {
-      throw (await this.#waitAt(await responder)) ?? error
+    ).catch(async ({ errors }: AggregateError) => {
+      throw (await this.#waitAt(await responder)) ?? noMemberList(errors)
     })
     const clusterId = header?.clusterId ?? 0n
     // A member's advertised URLs may not be reachable from here, as with a mapped port.
@@ -243,6 +245,16 @@ function detailsOf(subject: Found, all: readonly Found[]): MemberStatus | undefi
   const details = accounts.find(({ problems }) => problems) ?? accounts[0]
   const version = details?.version ?? accounts.find((each) => each.version)?.version
   return details && MemberStatus.create({ ...details, version })
+}
+
+/** Has the code of the first endpoint's error, and the messages of all. */
+function noMemberList(errors: readonly unknown[]): unknown {
+  const [first = new MetastoreError('unreachable')] = errors
+  if (!(first instanceof MetastoreError)) return first
+  const reasons = new Set(errors.map(messageOf))
+  if (errors.every((each) => hasCode(each, 'unreachable'))) reasons.add(allDownAdvice)
+  if (reasons.size < 2) return first
+  return new MetastoreError(first.code, [...reasons].join('\n'), { cause: first })
 }
 
 function isHttps(endpoint: string): boolean {

@@ -46,6 +46,8 @@ export interface ChannelOptions extends DialerOptions {
   readonly certificateUser?: string | undefined
   /** Whether errors tell a caller of `connect` what to do. The command line has its own advice. */
   readonly givesAdvice?: boolean
+  /** Whether it only examines one member of a cluster, which a new server must not replace. */
+  readonly isProbe?: boolean
   /** Obtains a token from another member. A learner accepts tokens, but does not issue them. */
   readonly authenticateElsewhere?: (request: AuthenticateRequest) => Promise<AuthenticateResponse>
   /** How long requests and watches retry if no server has ever been reached. */
@@ -111,11 +113,11 @@ export class Channel {
 
   /** Like {@link explain}, for a message or a watch's cancel reason. */
   explainText(message: string, request?: object): string {
-    const { token, certificateUser, givesAdvice } = this.#options
+    const { token, certificateUser, givesAdvice, isProbe } = this.#options
     if (givesAdvice && lacksCredentials(message)) {
       return `${message}: authentication is enabled, so pass { user, password } to connect()`
     }
-    const advice = givesAdvice && !this.#wasReached ? startAdvice(message) : undefined
+    const advice = givesAdvice && !isProbe && !this.#wasReached ? startAdvice(message) : undefined
     if (advice !== undefined) return `${message}; ${advice}`
     const user = this.#login?.user ?? (token === undefined ? certificateUser : undefined)
     return withDenialContext(message, user, request)

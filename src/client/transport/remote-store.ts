@@ -226,6 +226,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     if (this.#closing.aborted) throw new MetastoreError('client-closed')
     return new RemoteStore({
       ...this.#optionsFor(endpoint),
+      isProbe: true,
       authenticateElsewhere: (request) => this.#read(authenticateMethod, request),
     })
   }

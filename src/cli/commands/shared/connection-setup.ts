@@ -55,18 +55,20 @@ export async function completeConnection(
 /** Adds a line on what to do if credentials are missing or no server is running. */
 export function withAdvice(error: unknown, { name }: Subcommand): unknown {
   if (!(error instanceof MetastoreError)) return error
-  const advice = adviceOn(error.message, name === 'mirror')
+  const advice = adviceOn(error.message, name)
   if (advice === undefined) return error
   return new MetastoreError(error.code, `${error.message}\n${advice}`, { cause: error })
 }
 
-function adviceOn(message: string, isMirror: boolean): string | undefined {
+function adviceOn(message: string, name: Subcommand['name']): string | undefined {
+  const isMirror = name === 'mirror'
   if (lacksCredentials(message)) {
     return isMirror
       ? 'authentication is enabled: pass --from-user or --to-user NAME:PASSWORD'
       : 'authentication is enabled: pass --user NAME:PASSWORD, or set ETCDCTL_USER'
   }
-  const start = startAdvice(message)
+  // In an outage, a new server would be empty, and could take the place of a member.
+  const start = name === 'status' ? undefined : startAdvice(message)
   if (start === undefined || isMirror) return start
   return `${start}; to use another server, pass --endpoints or set ETCDCTL_ENDPOINTS`
 }

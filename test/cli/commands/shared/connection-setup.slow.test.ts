@@ -130,13 +130,23 @@ test('a token replaces the login', async () => {
   expect(await run('get app/k', { ETCDCTL_AUTH_JWT_TOKEN: token })).toBe('0 v')
 })
 
-test.each(['get k', 'watch k', 'status', 'topic list'])(
-  '%s says how to start a server',
-  async (line) => {
-    const result = await run(`${line} --endpoints CLOSED --dial-timeout 200ms`)
-    expect(result).toMatch(new RegExp(`^1 .*start one with .metastore --port ${closedPort}`, 's'))
-  },
-)
+test.each(['get k', 'watch k', 'topic list'])('%s says how to start a server', async (line) => {
+  const result = await run(`${line} --endpoints CLOSED --dial-timeout 200ms`)
+  expect(result).toMatch(new RegExp(`^1 .*start one with .metastore --port ${closedPort}`, 's'))
+})
+
+test('status names every endpoint when all are down, and suggests no new server', async () => {
+  const other = `localhost:${closedPort}`
+  const result = await run(`status --endpoints ${other},CLOSED --dial-timeout 200ms`)
+  expect(result).toMatch(/^1 .*restart any stopped members/s)
+  expect(result).toContain(`cannot reach ${other}`)
+  expect(result).toContain(`cannot reach 127.0.0.1:${closedPort}`)
+  expect(result).not.toContain('start one')
+  await using client = connect([other, `127.0.0.1:${closedPort}`], { dialTimeoutMs: 1 })
+  const { code, message } = await client.status().catch((error) => error)
+  expect([code, message.match(/cannot reach/g).length]).toEqual(['unreachable', 2])
+  expect(message).not.toContain('start one')
+})
 
 test('the client adds context to errors and keeps their codes', async () => {
   await using ann = connect(address, { user: 'ann', password: 'a:b' })
