@@ -25,6 +25,8 @@ export const never = Number.POSITIVE_INFINITY
 export const jobTable = {
   // Disks and connections
   'measuring free disk space': { everyMs: 1000, firstMs: 0 },
+  // Only while a disk lacks space.
+  'measuring set-aside data': { everyMs: 2000 },
   'resuming the engine after a full disk': { everyMs: 500 },
   'reloading the certificates of I/O threads': { everyMs: 1000, firstMs: 0 },
   'closing untrusted connections': { everyMs: 1000 },

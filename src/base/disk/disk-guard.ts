@@ -4,6 +4,7 @@ import { Job } from '../async/jobs.js'
 import type { Clock } from '../time/clock.js'
 import { DiskReserve } from './disk-reserve.js'
 import { type DiskSpace, type FileSystem, measureSpace, unlimitedSpace } from './file-system.js'
+import { TransferStall } from './transfer-stall.js'
 
 const mebibyte = 1024 * 1024
 const pollMs = jobTable['measuring free disk space'].everyMs
@@ -100,6 +101,7 @@ export class DiskGuard implements SpaceGuard {
   readonly #options: DiskGuardOptions
   readonly #forWrites: DiskReserve
   readonly #forStart: DiskReserve
+  readonly #transfers = new TransferStall()
   #space: DiskSpace = unlimitedSpace
   #measuredMs = 0
   #measuring: Promise<void> | undefined
@@ -152,6 +154,11 @@ export class DiskGuard implements SpaceGuard {
     return this.freeBytes < this.roomForKeys.reserveBytes
   }
 
+  /** Whether a transfer of records did not fit, and is still being repeated. */
+  get isTransferStalled(): boolean {
+    return this.#transfers.isStalled(this.#options.clock.nowMs())
+  }
+
   /** The space until keys are rejected. It falls below the reserve a margin before {@link isNearlyFull}. */
   get roomForKeys(): { readonly freeBytes: number; readonly reserveBytes: number } {
     const tenthBytes = Math.min(this.totalBytes / 10, maxWarningBytes)
@@ -175,9 +182,10 @@ export class DiskGuard implements SpaceGuard {
     const spareBytes = this.freeBytes - margins[growth] * this.#marginBytes
     const maxAgeMs = spareBytes < ampleBytes || this.#polling === undefined ? freshMs : 2 * pollMs
     if (this.#options.clock.nowMs() - this.#measuredMs >= maxAgeMs) void this.#measure()
-    if (spareBytes < 0 || this.#space.freeBytes < copies * bytes + this.#marginBytes / 2) {
-      return false
-    }
+    const fits = spareBytes >= 0 && this.#space.freeBytes >= copies * bytes + this.#marginBytes / 2
+    if (growth === 'transferred-records')
+      this.#transfers.record(bytes, fits, this.#options.clock.nowMs())
+    if (!fits) return false
     this.#admittedBytes += bytes
     if (growth === 'keys') this.#recentKeyBytes += bytes
     // Measure early, so that the estimate alone rarely rejects a write.

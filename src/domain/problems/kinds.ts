@@ -60,7 +60,9 @@ export function byKind(problems: readonly Problem[]): (Problem & { details: stri
   for (const each of problems) {
     const kind = kinds.get(each.id) ?? { ...each, details: [] }
     kind.details.push(each.detail)
-    kinds.set(each.id, kind)
+    // One member may have a further step to offer.
+    const remedy = each.remedy.includes(kind.remedy) ? each.remedy : kind.remedy
+    kinds.set(each.id, { ...kind, remedy })
   }
   return [...kinds.values()]
 }

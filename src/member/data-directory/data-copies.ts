@@ -45,6 +45,13 @@ export class DataCopies {
     return (await this.numbers()).flatMap((number) => this.#partsOf(number))
   }
 
+  /** The space that the copies take in each directory, the data directory's first. */
+  sizes(): Promise<number[]> {
+    return Promise.all(
+      this.#directories.toReversed().map(({ path }) => this.#size(join(path, setAsideFolderName))),
+    )
+  }
+
   /**
    * Checks that the data fits a second time, since the member will fetch it again.
    * @throws MetastoreError `data-directory-unusable`, with instructions for the operator

@@ -18,7 +18,8 @@ import { LostWrites } from '../peers/lost-writes.js'
 import type { PeerExtras } from '../peers/peer-extras.js'
 import { PeerHost } from '../peers/peer-host.js'
 import { PeerRejections } from '../peers/peer-rejections.js'
-import { diskProblems, storeProblems, syncProblems } from '../report/local-problems.js'
+import { DiskProblems } from '../report/disk-problems.js'
+import { storeProblems, syncProblems } from '../report/local-problems.js'
 import { ProcessStatuses, type ProcessStatusesOptions } from '../report/process-statuses.js'
 import { tlsProblems } from '../report/tls-status.js'
 import type { IdentifiedStartup, Startup } from '../startup.js'
@@ -92,7 +93,8 @@ export async function openData(
   const lostWrites = await LostWrites.open(startup, peers)
   problems.register(() => lostWrites.problems)
   const space = await openSpace(startup)
-  problems.register(() => diskProblems(configuration.name, space.disks))
+  const disks = new DiskProblems(startup, space.disks, place)
+  problems.register(() => disks.problems)
   problems.register(() => syncProblems(configuration.name, startup.work.slowSyncs, clock.nowMs()))
   const { log, snapshotThresholdBytes } = space
   const storage = location && {

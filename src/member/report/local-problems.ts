@@ -1,7 +1,6 @@
 // The problems that only a member itself can notice. `domain/problems/` judges the rest.
 
 import { asProgram } from '../../base/caller.js'
-import type { DiskGuard } from '../../base/disk/disk-guard.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
@@ -9,19 +8,8 @@ import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../stor
 import type { TopicCounts } from '../../topics/controller/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 
-const mebibytes = (bytes: number): string => `${Math.max(0, Math.round(bytes / 2 ** 20))} MiB`
-
-type Disk = Pick<DiskGuard, 'isLow' | 'isNearlyFull' | 'freeBytes'>
-
-/** Names no path, because every user may read the status. */
-export function diskProblems(name: string, disks: readonly Disk[]): Problem[] {
-  return disks.flatMap((disk, at) => {
-    const room = `member ${name} has ${mebibytes(disk.freeBytes)} free on its ${at === 0 ? 'data' : 'WAL'} disk`
-    if (disk.isLow('keys')) return problem('disk-full', `${room}, and rejects new data`)
-    if (disk.isLow('records')) return problem('disk-full', `${room}, and rejects topic records`)
-    return disk.isNearlyFull ? problem('disk-low', room) : []
-  })
-}
+export const mebibytes = (bytes: number): string =>
+  `${Math.max(0, Math.round(bytes / 2 ** 20))} MiB`
 
 export function syncProblems(name: string, syncs: SlowSyncs, nowMs: number): Problem[] {
   const latencyMs = syncs.persistentLatencyMs(nowMs)
@@ -62,7 +50,10 @@ function memoryProblems(name: string, memory: MemoryStatus): Problem[] {
   ]
 }
 
-export function partitionProblems(totals: ReturnType<TopicCounts['unhealthy']>): Problem[] {
+export function partitionProblems({
+  totals,
+  shortest,
+}: ReturnType<TopicCounts['findings']>): Problem[] {
   const counts = [
     ['lost', totals.lost],
     ['offline', totals.offline],
@@ -72,7 +63,11 @@ export function partitionProblems(totals: ReturnType<TopicCounts['unhealthy']>):
   return counts.flatMap(([state, count]) => {
     if (count === 0) return []
     const subject = count === 1 ? '1 partition is' : `${count} partitions are`
-    return problem(`partitions-${state}`, `${subject} ${state}`)
+    const fewest =
+      state === 'under-replicated' && shortest
+        ? `, with as few as ${shortest.replicas} of ${shortest.wanted} replicas`
+        : ''
+    return problem(`partitions-${state}`, `${subject} ${state}${fewest}`)
   })
 }
 

@@ -26,7 +26,7 @@ export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
     startsEmpty(data.start.kind)
       ? !lacksRestore()
       : !hadTopics && store.getRaftStatus().applied >= commit
-  data.problems.register(() => partitionProblems(work.topics.unhealthy()))
+  data.problems.register(() => partitionProblems(work.topics.findings()))
   data.problems.register(() => heldProblems(work.topics.waiting()))
   return new Topics({
     store,

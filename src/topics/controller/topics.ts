@@ -339,6 +339,7 @@ export class Topics {
     this.feed = new BackupFeed(broker, clock)
     counts.waiting = () => broker.coordinator.waiting
     counts.unhealthy = () => broker.health.summary().totals
+    counts.findings = () => broker.health.summary().findings
     const { catalog, brokers } = this
     const { metadata, health } = broker
     const refresh = async (name: string, options: CallerOptions): Promise<void> => {

@@ -267,7 +267,7 @@ groups:
           problem: partitions-under-replicated
         annotations:
           summary: Topic partitions lack a replica
-          description: Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas.
+          description: Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas. Missing ones are copied automatically to members that are below `--max-partition-replicas`.
       - alert: MetastorePartitionsRebuilding
         expr: max by (job, namespace) (metastore_problem{problem="partitions-rebuilding"} == 1)
         for: 5m

@@ -97,7 +97,7 @@ export const dataKinds = {
     isTransient: true,
     title: 'Topic partitions lack a replica',
     remedy:
-      'Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas.',
+      'Start the members that are down, or free disk space. `metastore topic describe TOPIC` shows the replicas. Missing ones are copied automatically to members that are below `--max-partition-replicas`.',
   },
   'partitions-rebuilding': {
     severity: 'warning',

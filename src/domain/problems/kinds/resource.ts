@@ -7,6 +7,10 @@ const freeQuota =
 const freeDisk =
   "Free space or enlarge the disk. To shrink the data, delete keys and run `metastore compact now`, set `--early-compaction=on`, or shorten the topics' retention."
 
+/** Precedes the remedy of a disk that has set-aside data. */
+export const setAsideRemedy =
+  "Unless topic partitions still wait for their best copy, move the folder `set-aside` from the member's data directory, and from any `--wal-dir`, to another disk. That needs no restart."
+
 export const resourceKinds = {
   'disk-full': {
     severity: 'critical',

@@ -21,9 +21,11 @@ import {
   dataLost,
   isLost,
   noPartitions,
+  type PartitionFindings,
   type PartitionState,
   partitionStates,
 } from './partition-health.js'
+import { WantedReplicas } from './wanted-replicas.js'
 
 const timeoutMs = 2_000
 const roundsPerScan = 10
@@ -34,6 +36,10 @@ export interface HealthMonitorOptions
     Pick<BrokerContext, 'memberId' | 'store' | 'groups' | 'clock' | 'logger'> {
   readonly metadata: Metadata
   readonly quorumless: Pick<QuorumlessPartitions, 'needsOperator' | 'survivorsOf'>
+}
+
+interface Summary extends HealthSummary {
+  readonly findings: PartitionFindings
 }
 
 interface Report {
@@ -55,8 +61,9 @@ export class HealthMonitor {
   readonly #stopLogging: () => void
   readonly #job: Job
   readonly #log: HealthLog
+  readonly #wanted: WantedReplicas
   #rounds = 0
-  #summary: { readonly inputs: string; readonly value: HealthSummary } | undefined
+  #summary: { readonly inputs: string; readonly value: Summary } | undefined
 
   /** Starts immediately. */
   constructor(options: HealthMonitorOptions) {
@@ -64,6 +71,7 @@ export class HealthMonitor {
     this.local = new Impairments(options.memberId, options.groups)
     this.#stopLogging = logConditions(options)
     this.#log = new HealthLog(options.logger)
+    this.#wanted = new WantedReplicas(options.metadata)
     this.#job = new Job('polling the health of brokers', {
       clock: options.clock,
       run: (closing) => this.#pollAll(closing),
@@ -71,13 +79,13 @@ export class HealthMonitor {
   }
 
   /** Visits the partitions only if something has changed since the last call. */
-  summary(): HealthSummary {
+  summary(): Summary {
     const { metadata, store, reaches } = this.#options
     this.#refreshLocal()
     const removed = [...metadata.brokers].filter((id) => store.wasRemoved(id))
     const up = new Set([...metadata.online].filter(reaches))
     const digests = [...this.#reports].map(([id, { digest }]) => `${id}:${digest}`)
-    const inputs = `${metadata.revision} ${[...up]} ${removed} ${digests}`
+    const inputs = `${metadata.revision} ${[...up]} ${removed} ${digests} ${this.#voters}`
     if (this.#summary?.inputs !== inputs) this.#summary = { inputs, value: this.#summarize(up) }
     return this.#summary.value
   }
@@ -86,13 +94,15 @@ export class HealthMonitor {
   annotate(topic: Topic): Topic {
     this.#refreshLocal()
     const stored = this.#options.metadata.topicWithId(topic.topicId)
+    const voters = this.#voters
     const partitions = topic.partitions.map((each) => {
       const hosts = new Map([...each.replicas, ...each.movingTo].map((it) => [it.brokerId, it]))
       const isUp = (id: bigint) => hosts.get(id)?.isOnline === true && this.#options.reaches(id)
       const impaired = this.#impaired(groupIdOf(topic.topicId, each.partition), [...hosts.keys()])
       if (stored) impaired.push(...this.#removed(stored, each.partition, impaired))
       const replicas = each.replicas.map(({ brokerId }) => brokerId)
-      const health = assess({ replicas, leaderId: each.leaderId, impaired }, isUp)
+      const wanted = stored ? this.#wanted.of(stored, each.partition, voters) : 0
+      const health = assess({ replicas, leaderId: each.leaderId, impaired, wanted }, isUp)
       const { offline: isOffline, underReplicated: isUnderReplicated } = health
       return Partition.create({ ...each, isOffline, isUnderReplicated, impaired })
     })
@@ -175,8 +185,13 @@ export class HealthMonitor {
   /** Idempotent. */
   async close(): Promise<void> {
     this.local.close()
+    this.#wanted.close()
     this.#stopLogging()
     await this.#job.close()
+  }
+
+  get #voters(): number {
+    return this.#options.store.cluster.members.list().filter(({ isLearner }) => !isLearner).length
   }
 
   #pollAll(closing: CancelSignal): void {
@@ -250,23 +265,40 @@ export class HealthMonitor {
     return removed.map(removedReplica)
   }
 
-  #summarize(up: ReadonlySet<bigint>): HealthSummary {
-    const { metadata } = this.#options
+  #summarize(up: ReadonlySet<bigint>): Summary {
+    const { metadata, store } = this.#options
+    const voters = this.#voters
     const isUp = (id: bigint) => up.has(id)
-    const totals = { ...noPartitions }
+    const [totals, reported] = [{ ...noPartitions }, { ...noPartitions }]
+    let shortest: PartitionFindings['shortest']
+    this.#wanted.keepOnly(metadata.topics)
     const examples = new Map<PartitionState, string[]>(partitionStates.map((state) => [state, []]))
     for (const topic of metadata.topics.values()) {
       for (const [partition, replicas] of topic.partitions.entries()) {
         const leaderId = metadata.leaderOf(topic.name, partition)?.leaderId ?? 0n
         const impaired = this.impairedIn(topic, partition)
-        const health = assess({ replicas, leaderId, impaired }, isUp)
+        const wanted = this.#wanted.of(topic, partition, voters)
+        const health = assess({ replicas, leaderId, impaired, wanted }, isUp)
         for (const state of partitionStates) {
           if (!health[state] || ++totals[state] > maxExamples) continue
           examples.get(state)?.push(`${topic.name}/${partition}`)
         }
+        if (metadata.holds.has(groupIdOf(topic.id, partition))) continue
+        for (const state of partitionStates) if (health[state]) reported[state]++
+        if (!health.underReplicated) continue
+        // A removed member's place stays vacant while every voter has a replica.
+        const kept = replicas.filter((id) => !store.wasRemoved(id))
+        if (kept.length >= voters && kept.every(isUp) && impaired.length === 0)
+          reported.underReplicated--
+        if (replicas.length < Math.min(wanted, shortest?.replicas ?? wanted))
+          shortest = { replicas: replicas.length, wanted }
       }
     }
-    return { totals, examples: [...examples.values()].find(({ length }) => length > 0) ?? [] }
+    return {
+      totals,
+      examples: [...examples.values()].find(({ length }) => length > 0) ?? [],
+      findings: { totals: reported, shortest },
+    }
   }
 }
 

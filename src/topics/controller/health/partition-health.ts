@@ -26,10 +26,19 @@ export interface PartitionFacts {
   /** The recorded leader, or 0n. */
   readonly leaderId: bigint
   readonly impaired: readonly ImpairedReplica[]
+  /** How many replicas it should have, if that may be more than `replicas`. */
+  readonly wanted?: number
+}
+
+/** What `status` reports. It omits held partitions, and replicas that the cluster has no place for. */
+export interface PartitionFindings {
+  readonly totals: PartitionTotals
+  /** Of the partitions that were assigned too few replicas, the one with the fewest. */
+  readonly shortest?: { readonly replicas: number; readonly wanted: number } | undefined
 }
 
 export function assess(
-  { replicas, leaderId, impaired }: PartitionFacts,
+  { replicas, leaderId, impaired, wanted = 0 }: PartitionFacts,
   isUp: (brokerId: bigint) => boolean,
 ): PartitionHealth {
   const works = (id: bigint) => isUp(id) && !impaired.some(({ brokerId }) => brokerId === id)
@@ -37,7 +46,7 @@ export function assess(
   return {
     lost: impaired.some(isLost),
     offline: !works(leaderId) || !isMajority(working, replicas.length),
-    underReplicated: working < replicas.length,
+    underReplicated: working < Math.max(replicas.length, wanted),
     rebuilding: impaired.some(({ condition }) => condition === 'rebuilding'),
   }
 }

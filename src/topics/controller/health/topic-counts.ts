@@ -1,5 +1,5 @@
 import { doubled, Histogram } from '../../../base/collections/histogram.js'
-import { noPartitions, type PartitionTotals } from './partition-health.js'
+import { noPartitions, type PartitionFindings, type PartitionTotals } from './partition-health.js'
 
 /** Exponential buckets starting at 10 ms. */
 const waitSeconds = doubled(0.01, 12)
@@ -15,6 +15,7 @@ export class TopicCounts {
   backupFailures = 0
   /** Counts the cluster's unhealthy partitions, as this member sees them. */
   unhealthy: () => PartitionTotals = () => noPartitions
+  findings = (): PartitionFindings => ({ totals: noPartitions })
   /** The partitions that a recovery holds, and whose copies they wait for. */
   waiting = (): { partitions: string[]; awaited: string[] } => ({ partitions: [], awaited: [] })
   /** Says which replicas keep this member unready, if any. Call it after a linearizable read. */
