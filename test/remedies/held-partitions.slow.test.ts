@@ -1,9 +1,12 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { TopicPreview } from '../../src/cli/commands/topics/topic-preview.js'
+import { problemKinds } from '../../src/domain/problems/kinds.js'
+import { HeldPartitions } from '../../src/topics/controller/recovery/held-partitions.js'
 import { DescribeTopicRequest } from '../../src/wire/index.js'
-import { TopicSite } from '../sim/recovered/topic-site.js'
+import { recordFlags, TopicSite } from '../sim/recovered/topic-site.js'
 import { put } from '../sim/scenarios/requests.js'
 import { remedyIn } from './printed.js'
+import { recoverAndStart } from './recover-steps.js'
 import { findingsOf, remediesOf } from './simulated-operator.js'
 
 async function waitingOf({ cluster }: TopicSite) {
@@ -29,8 +32,54 @@ async function withLaggingSeed() {
   site.killAll()
   await site.bringBack('a')
   expect(await waitingOf(site)).toBe('orders/0-2: waiting for b, c')
-  return { site, partition, printed: await remediesOf(site.cluster, 'a') }
+  return { site, partition, printed: problemKinds['partitions-waiting'].remedy }
 }
+
+async function summaryOf({ cluster }: TopicSite) {
+  return (await findingsOf(cluster, 'a')).map(({ id, detail }) => `${id}: ${detail}`)
+}
+
+test('midway, the status names the machines to come, and has one next step', async () => {
+  const site = await TopicSite.open({ replicas: 3, flags: recordFlags })
+  const { cluster } = site
+  await site.append('one')
+  await cluster.advance(3000)
+  site.killAll()
+  for (const name of 'bc') cluster.wipeDisk(name)
+  await site.bringBack('a')
+  // The backup counts as behind after a minute.
+  await cluster.advance(65_000)
+  for (const [next, missing] of [
+    ['b', 'b, c'],
+    ['c', 'c'],
+  ]) {
+    expect(await summaryOf(site)).toEqual([
+      `partitions-waiting: orders/0-2: waiting for ${missing}`,
+      expect.stringMatching(`^recovery-incomplete: .*still missing: ${missing}$`),
+    ])
+    const printed = await remediesOf(cluster, 'a')
+    expect(printed).not.toMatch(/accept-loss|member add/)
+    const command = remedyIn(printed, 'On the machine of each missing member').command('recover')
+    await recoverAndStart(cluster, next, command)
+  }
+  await cluster.advance(5000)
+  expect(await summaryOf(site)).toEqual([])
+  await site.expectRecords('one')
+})
+
+test.each([
+  ['is still reading its copies', () => new Promise(() => {}), 'b, c'],
+  [
+    'cannot read its copies',
+    () => Promise.reject(new Error('EIO')),
+    'b, c, the unreadable copies of a',
+  ],
+])('a member that %s is not awaited as a machine', async (_, describe, awaited) => {
+  const { site } = await withLaggingSeed()
+  using _spy = vi.spyOn(HeldPartitions.prototype, 'describe').mockImplementation(describe)
+  await site.cluster.advance(3000)
+  expect(await waitingOf(site)).toBe(`orders/0-2: waiting for ${awaited}`)
+})
 
 test('keys are served while partitions wait, and the awaited machine brings the records', async () => {
   const { site, partition } = await withLaggingSeed()

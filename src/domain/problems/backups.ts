@@ -27,7 +27,7 @@ export function backupProblems(observations: readonly Observation[]): Problem[] 
       problem('backup-failing', `the last backup attempt of member ${nameOf(each)} failed`),
     )
   const lagSeconds = archiveOf(observations)?.lagSeconds ?? 0
-  if (lagSeconds > maxLagSeconds) {
+  if (lagSeconds > maxLagSeconds && !awaitsPartitions(observations)) {
     const lag = formatSeconds(Math.ceil(lagSeconds))
     problems.push(problem('backup-behind', `continuous backup is ${lag} behind`))
   }
@@ -37,4 +37,14 @@ export function backupProblems(observations: readonly Observation[]): Problem[] 
     problems.push(problem('backup-behind', 'no snapshot was saved in the last two intervals'))
   }
   return problems
+}
+
+/** A working backup counts as behind until the partitions that a recovery holds can be read. */
+function awaitsPartitions(observations: readonly Observation[]): boolean {
+  return observations.some(
+    ({ details }) =>
+      details?.archive?.writing &&
+      !details.archive.failing &&
+      details.problems?.findings.some(({ id }) => id === 'partitions-waiting'),
+  )
 }

@@ -6,6 +6,7 @@ import { backupProblems } from './backups.js'
 import { certificateProblems } from './certificates.js'
 import { type Problem, problem, toProblem } from './kinds.js'
 import { nameOf, type Observation, type ObservedDetails, sortedByName } from './observation.js'
+import { withOneRecoveryStep } from './recovery-under-way.js'
 import { disagreements } from './rotation.js'
 
 const quotaWarningShare = 0.8
@@ -31,7 +32,9 @@ export function findProblems(
   ]
   const distinct = [...new Map(all.map((each) => [`${each.id} ${each.detail}`, each])).values()]
   const rank = ({ severity }: Problem) => (severity === 'critical' ? 0 : 1)
-  return distinct.sort((one, other) => rank(one) - rank(other))
+  return withOneRecoveryStep(distinct, observations).toSorted(
+    (one, other) => rank(one) - rank(other),
+  )
 }
 
 /** What follows from one member's details alone. */

@@ -39,6 +39,7 @@ export interface ObservedDetails {
     | undefined
   readonly version?: string | undefined
   readonly hasMemoryAlarm?: boolean | undefined
+  readonly recovery?: { readonly awaited: readonly { readonly name: string }[] } | undefined
   readonly links?: { readonly down: readonly string[] } | undefined
 }
 

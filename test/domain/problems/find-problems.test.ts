@@ -3,7 +3,7 @@ import { describeArchive, summarizeArchive } from '../../../src/domain/problems/
 import { certificateProblems } from '../../../src/domain/problems/certificates.js'
 import { clockSkewOf } from '../../../src/domain/problems/clocks.js'
 import { findProblems } from '../../../src/domain/problems/find-problems.js'
-import { problem } from '../../../src/domain/problems/kinds.js'
+import { byKind, problem } from '../../../src/domain/problems/kinds.js'
 import { ArchiveStatus, Member, MemberStatus, StatusResponse } from '../../../src/wire/index.js'
 
 const [minute, hour, day] = [60, 3600, 86_400]
@@ -27,6 +27,12 @@ const writer = (archivedRevision: number) => ({
 const unarchived = {
   problems: { descriptions: [], findings: [problem('backup-behind', 'no snapshot yet')] },
 }
+const held = (state: string) => problem('partitions-waiting', `orders/0: ${state}`)
+const recovering = (state: string, archive = {}) => ({
+  problems: { descriptions: [], findings: [held(state), problem('recovery-incomplete', 'm3')] },
+  recovery: { awaited: [{ name: 'm3' }] },
+  archive: ArchiveStatus.create({ writing: true, ...archive }),
+})
 const overdue = (overdue: boolean) => ({ backups: { failing: false, overdue } })
 
 test.each([
@@ -63,6 +69,21 @@ test.each([
     'a lagging archive',
     [observed(1, {}, { archive: ArchiveStatus.create({ writing: true, lagMs: 61_000 }) })],
     ['backup-behind'],
+  ],
+  [
+    'a recovery that has two of its members',
+    [observed(1, {}, recovering('waiting for m3', { lagMs: 61_000 })), observed(2)],
+    ['partitions-waiting', 'recovery-incomplete'],
+  ],
+  [
+    'a failing backup during a recovery',
+    [observed(1, {}, recovering('waiting for m3', { lagMs: 61_000, failing: true }))],
+    ['partitions-waiting', 'backup-failing', 'backup-behind', 'recovery-incomplete'],
+  ],
+  [
+    'a member that is down during a recovery',
+    [observed(1, {}, recovering('waiting for m3')), observed(2), down(4)],
+    ['partitions-waiting', 'member-unreachable', 'no-fault-tolerance', 'recovery-incomplete'],
   ],
   [
     "a standby that has yet to learn of the writer's progress",
@@ -123,4 +144,19 @@ test('an idle archive is up to date only while some member can write it', () => 
   const state = (...reports) => describeArchive(summarizeArchive(reports))[0]
   expect(state(report('a', { writing: true, failing: true }))).toBe('not working')
   expect(state(report('a', { failing: true }), report('b', { writing: true }))).toBe('up to date')
+})
+
+test.each([
+  ['waiting for m3', false],
+  ['comparing and copying records', false],
+  ['waiting for m3, the backup', true],
+])('partitions that are "%s" in a recovery have a next step of their own: %s', (state, hasOwn) => {
+  const [{ remedy }] = findProblems([observed(1, {}, recovering(state))], 0)
+  expect(remedy === held(state).remedy).toBe(hasOwn)
+})
+
+test("a kind's remedy includes the further step of any one member", () => {
+  const plain = problem('disk-full', 'a')
+  const extended = { ...plain, remedy: `First this.\n${plain.remedy}` }
+  expect(byKind([plain, extended, plain]).map(({ remedy }) => remedy)).toEqual([extended.remedy])
 })

@@ -138,8 +138,9 @@ export class Coordinator {
       const unheard = hold.isAccepted
         ? []
         : [...survey.silent, ...awaitedMachines(hold, copies, survey.absent)]
-      const awaited = [...survey.busy, ...(isComplete ? [] : unheard)]
-      if (awaited.length > 0) this.#waits.set(groupId, awaited)
+      // A busy member is running, so the operator has nothing to do for it.
+      const awaited = isComplete ? [] : unheard.filter((name) => !survey.busy.includes(name))
+      if (awaited.length > 0 || survey.busy.length > 0) this.#waits.set(groupId, awaited)
       else due.push({ groupId, standing, hold, copies, isComplete })
     }
     await held.hold(brought, signal)
@@ -228,7 +229,8 @@ export class Coordinator {
       } catch (error) {
         // Releases before 0.9.0 bring no copies.
         if (hasCode(error, 'unimplemented')) return
-        silent.push(name || toHexId(brokerId))
+        const isOwn = brokerId === this.#options.memberId
+        silent.push(isOwn ? `the unreadable copies of ${name}` : name || toHexId(brokerId))
         if (!signal.aborted && name !== '')
           logTopicError(warnings, 'asking for partition copies', error)
       }
