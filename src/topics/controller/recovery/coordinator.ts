@@ -139,7 +139,7 @@ export class Coordinator {
         ? []
         : [...survey.silent, ...awaitedMachines(hold, copies, survey.absent)]
       // A busy member is running, so the operator has nothing to do for it.
-      const awaited = isComplete ? [] : unheard.filter((name) => !survey.busy.includes(name))
+      const awaited = isComplete ? [] : unheard
       if (awaited.length > 0 || survey.busy.length > 0) this.#waits.set(groupId, awaited)
       else due.push({ groupId, standing, hold, copies, isComplete })
     }
