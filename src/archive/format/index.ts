@@ -130,6 +130,7 @@ export {
 } from './files/segment.js'
 export { mergeRecordRun } from './records/record-cleanup.js'
 export {
+  confirmationPauseMs,
   encodeRecordRun,
   encodeRecordSegment,
   parseRecordRunName,

@@ -77,6 +77,8 @@ export interface ArchiveWriterOptions {
   readonly onFailure: (error: unknown) => void
   /** Called if a file that this member has stored is gone. */
   readonly onFileGone: () => void
+  /** Called before each segment is written. */
+  readonly onSegmentDue?: () => void
   /** Undefined unless this member archives topic records. */
   readonly recordCheck: () => RecordCheck | undefined
   /** Called when part of the history can no longer be restored. */
@@ -347,6 +349,7 @@ export class ArchiveWriter {
     const { log, clock, intervalMs } = this.#options
     const startMs = clock.nowMs()
     if (!this.#isDraining) this.#hashes.sample(this.#closing)
+    this.#options.onSegmentDue?.()
     // Whatever does not fit into this segment follows without a pause.
     const rest = log.last.index
     const read = await this.#reader.read(tenure.run.position.index, segmentTargetBytes)

@@ -2,7 +2,7 @@ import { abortable, type CancelSignal } from '../../base/async/cancel-signal.js'
 import { Job } from '../../base/async/jobs.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { withDeadline } from '../../base/time/clock.js'
+import { type AgreedTime, withDeadline } from '../../base/time/clock.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { ArchiveStatus, MemberStatus } from '../../wire/index.js'
 import {
@@ -37,9 +37,16 @@ export interface BaseArchive {
 
 export interface ContinuousBackupOptions
   extends Omit<
-    ArchiveWriterOptions,
-    'intervalMs' | 'takeBase' | 'onTakeover' | 'onFailure' | 'onFileGone' | 'recordCheck'
-  > {
+      ArchiveWriterOptions,
+      | 'intervalMs'
+      | 'takeBase'
+      | 'onTakeover'
+      | 'onFailure'
+      | 'onFileGone'
+      | 'onSegmentDue'
+      | 'recordCheck'
+    >,
+    AgreedTime {
   readonly takeBase: (signal: AbortSignal) => Promise<unknown>
   readonly configuration: { readonly intervalMs: number; readonly retentionMs: number }
   /** The interval between bases. */
@@ -111,6 +118,7 @@ export class ContinuousBackup implements BaseArchive {
       },
       onFailure: (error) => this.onFailure(error),
       onFileGone: () => this.#records?.forgetEnd(),
+      onSegmentDue: () => this.#records?.noteKeys(),
       recordCheck: () => this.#records?.check,
     })
     this.#merges = new MergeTask({ ...this.#options, signal: this.#closing.signal }, this.#writer)
@@ -126,6 +134,7 @@ export class ContinuousBackup implements BaseArchive {
         ...configuration,
         feed,
         appliedIndex: () => log.last.index,
+        keysMs: () => log.last.timeMs,
         isWriter: () => this.#writesRecords,
         origin: () => this.#recordsOrigin(),
         onStored: (key) => this.#writer.noteStored(key),

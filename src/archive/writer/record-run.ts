@@ -1,4 +1,5 @@
 import {
+  confirmationPauseMs,
   encodeRecordRun,
   encodeRecordSegment,
   type Origin,
@@ -36,6 +37,10 @@ export class RecordRuns {
   #pending: Omit<RecordChunk, 'savedMs' | 'afterMs'>[] = []
   /** The partitions that changed in the last segment. */
   #changed = new Set<bigint>()
+  /** The time of the keys when each partition's end was last confirmed. */
+  readonly #confirmedMs = new Map<bigint, number>()
+  /** The partitions that the next segment confirms. */
+  readonly #confirming = new Set<bigint>()
   #stampMs: number
   #run: RecordRunId | undefined
   #segments = 0
@@ -70,7 +75,7 @@ export class RecordRuns {
     const before = this.cursors.get(groupId)
     const continued = isRestart ? undefined : before
     if (continued?.isComplete && continued.endOffset === page.endOffset) return 0
-    if (this.#run === undefined || this.#segments >= maxRunSegments) await this.beginRun()
+    await this.#openRun()
     const dueOffset = continued?.endOffset ?? (isNew && before === undefined ? 0 : page.offset)
     const chunk = {
       ...page,
@@ -88,18 +93,46 @@ export class RecordRuns {
     return chunk.expired
   }
 
+  /** Drops what it knows of all other partitions. */
+  keepOnly(groupIds: ReadonlySet<bigint>): void {
+    for (const known of [this.cursors, this.#confirmedMs])
+      for (const id of known.keys()) if (!groupIds.has(id)) known.delete(id)
+  }
+
+  /** Whether a restore to the keys of this time would take the partition for stale. */
+  needsConfirmation(groupId: bigint, keysMs: number): boolean {
+    const confirmedMs = this.#confirmedMs.get(groupId) ?? Number.NEGATIVE_INFINITY
+    return Math.abs(keysMs - confirmedMs) >= confirmationPauseMs(this.cursors.size)
+  }
+
+  /** Records that the partitions have no further records, which tells a quiet one from a stale one. */
+  async confirm(groupIds: Iterable<bigint>, keysMs: number): Promise<void> {
+    const all = [...groupIds]
+    // All at once, so that they stay in step and share one segment.
+    if (!all.some((id) => this.needsConfirmation(id, keysMs))) return
+    await this.#openRun()
+    for (const id of all) {
+      this.#confirmedMs.set(id, keysMs)
+      this.#confirming.add(id)
+    }
+  }
+
   async flush(): Promise<void> {
-    if (this.#run === undefined || this.#pending.length === 0) return
+    if (this.#run === undefined || this.#pending.length + this.#confirming.size === 0) return
     const savedMs = this.#nextStamp()
     const afterMs = this.#segments > 0 ? this.#stampMs : 0
     const changed = new Set(this.#pending.map(({ groupId }) => groupId))
     // If the last segment is lost, its cursors here show which offsets it held.
-    for (const id of this.#changed) {
-      const cursor = this.cursors.get(id)
-      if (cursor && !changed.has(id))
-        this.#pending.push({ ...cursor, offset: cursor.endOffset, expired: 0, batches: [] })
-    }
+    for (const id of this.#changed) if (!changed.has(id)) this.#repeatCursor(id)
     this.#changed = changed
+    // Unlike the stamp, this follows a clock that was corrected.
+    const dateMs = Math.floor(this.#options.dateMs())
+    for (const id of this.#confirming) {
+      const cursor = this.cursors.get(id)
+      if (cursor?.last) this.cursors.set(id, { ...cursor, last: { ...cursor.last, dateMs } })
+      this.#repeatCursor(id)
+    }
+    this.#confirming.clear()
     const { key, bytes } = encodeRecordSegment(
       this.#run,
       this.#pending.map((chunk) => ({ ...chunk, savedMs, afterMs })),
@@ -119,6 +152,15 @@ export class RecordRuns {
     this.check.note(run)
     this.#run = run
     this.#segments = 0
+  }
+
+  async #openRun(): Promise<void> {
+    if (this.#run === undefined || this.#segments >= maxRunSegments) await this.beginRun()
+  }
+
+  #repeatCursor(groupId: bigint): void {
+    const cursor = this.cursors.get(groupId)
+    if (cursor) this.#pending.push({ ...cursor, offset: cursor.endOffset, expired: 0, batches: [] })
   }
 
   async #store(key: string, bytes: Buffer, stampMs: number): Promise<void> {

@@ -7,7 +7,7 @@ import {
 import { Job, startJob } from '../../base/async/jobs.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
-import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
+import { type AgreedTime, type Clock, pause, withDeadline } from '../../base/time/clock.js'
 import { type MergeTuning, mergeRecordRun, type Origin, RecordReader } from '../format/index.js'
 import { isTargetUnavailable } from '../target/index.js'
 import { lagSince } from './lag.js'
@@ -27,7 +27,7 @@ const maxRunMs = 3_600_000
 
 type GroupIds = ReadonlySet<bigint>
 
-export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'> {
+export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'>, AgreedTime {
   readonly clock: Clock
   readonly logger: Logger
   readonly intervalMs: number
@@ -40,6 +40,8 @@ export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'> {
   readonly isWriter: () => boolean
   /** Undefined while the keys need the target. */
   readonly origin: () => Origin | undefined
+  /** The time of the last write to the keys. */
+  readonly keysMs: () => number
   readonly onStored: (key: string) => void
   readonly onGap?: (() => void) | undefined
 }
@@ -54,6 +56,8 @@ export class RecordWriter {
   readonly #draining = new CancelSource()
   /** Ends the waits before the next round. */
   #wake = new CancelSource()
+  /** Ends only the wait for new records. */
+  #idle: CancelSource | undefined
   /** The callers of {@link flush} that wait for the next round. */
   #flush:
     | { readonly done: Promise<GroupIds>; readonly finish: (saved: GroupIds) => void }
@@ -132,6 +136,11 @@ export class RecordWriter {
     return this.#flush.done
   }
 
+  /** Call before keys are archived, so that the records do not appear older than them. */
+  noteKeys(): void {
+    if (this.#needsConfirmation()) this.#idle?.abort(new MetastoreError('request-canceled'))
+  }
+
   /** Finds out again where the archive ends. The records count as behind until then. */
   forgetEnd(): void {
     this.#runs = undefined
@@ -159,10 +168,8 @@ export class RecordWriter {
       }
       if (this.#runs === undefined && feed.partitions().length === 0) return
       if (this.lagMs === 0) {
-        const hasChanged = await feed
-          .awaitChange(this.#ends(feed.partitions()), this.#wake)
-          .catch(() => !this.#draining.aborted)
-        if (hasChanged) this.#behindMs ??= clock.nowMs()
+        const isDue = this.#needsConfirmation() || (await this.#awaitChange(feed))
+        if (isDue) this.#behindMs ??= clock.nowMs()
       }
       const isBehind = this.lagMs > 0 || this.#flush !== undefined
       if (isBehind)
@@ -185,6 +192,19 @@ export class RecordWriter {
       } else if (feed.partitions().length === 0) this.#behindMs = undefined
       this.#failuresInRow = 0
     }
+  }
+
+  #awaitChange(feed: RecordFeed): Promise<boolean> {
+    return withLinkedSource(this.#wake, (idle) => {
+      this.#idle = idle
+      return feed.awaitChange(this.#ends(feed.partitions()), idle)
+    }).catch(() => !this.#draining.aborted)
+  }
+
+  #needsConfirmation(): boolean {
+    const { feed, keysMs } = this.#options
+    const [partitions, timeMs] = [feed()?.partitions() ?? [], keysMs()]
+    return partitions.some(({ groupId }) => this.#runs?.needsConfirmation(groupId, timeMs))
   }
 
   /** Finds where the archive ends, unless that is known. */
@@ -243,11 +263,13 @@ export class RecordWriter {
   /** Gives every changed partition a page in turn, so that a long backlog delays no other. Returns those that are complete. */
   async #archive(feed: RecordFeed, runs: RecordRuns): Promise<GroupIds> {
     const { clock, intervalMs, origin } = this.#options
-    const startMs = clock.nowMs()
+    await this.#options.readClocks?.()
+    const [startMs, keysMs] = [clock.nowMs(), this.#options.keysMs()]
     this.#roundMs = startMs
+    const { lastKey } = runs
     const all = feed.partitions()
     const ids = new Set(all.map(({ groupId }) => groupId))
-    for (const id of runs.cursors.keys()) if (!ids.has(id)) runs.cursors.delete(id)
+    runs.keepOnly(ids)
     const online = all.filter(({ isOffline }) => !isOffline)
     const changed = new Set(await feed.findChanged(this.#ends(online), this.#closing))
     const due = online.filter((each) => changed.has(each.groupId) || !this.#continues(each))
@@ -280,10 +302,11 @@ export class RecordWriter {
       }
       if (runs.pendingBytes >= segmentBytes) await runs.flush()
     }
+    for (const { groupId } of queue) saved.delete(groupId)
+    await runs.confirm(saved, keysMs)
     await runs.flush()
     this.#known = ids
-    if (due.length > 0) this.#unmergedMs ??= runs.open?.startMs
-    for (const { groupId } of queue) saved.delete(groupId)
+    if (runs.lastKey !== lastKey) this.#unmergedMs ??= runs.open?.startMs
     if (saved.size < all.length) return saved
     // Records that arrived during the round are as old as its start, at most.
     this.#behindMs = startMs

@@ -105,3 +105,11 @@ export function withDeadline<T>(
   }
   return withLinkedSource(signal, run, cancelError)
 }
+
+/** The wall-clock time of a cluster, in which the members overrule a wrong clock. */
+export interface AgreedTime {
+  /** In Unix milliseconds. */
+  readonly dateMs: () => number
+  /** Returns undefined if `dateMs` is up to date. Never rejects. Absent if there is only one clock. */
+  readonly readClocks?: () => Promise<void> | undefined
+}

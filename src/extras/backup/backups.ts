@@ -95,7 +95,7 @@ export class Backups {
       owner: peers.directory,
       archive: this.#continuous,
       clock,
-      dateMs: clock.dateMs,
+      ...this.#data.time,
       clusterStatus: this.#clusterStatus,
       onGap: this.#onGap,
       onFailure: (error) => this.#key.onFailure(error),
@@ -260,7 +260,7 @@ export class Backups {
       runSegments: tuning?.archive?.runSegments ?? maxRunSegments,
       merge: tuning?.archive?.merge,
       clock,
-      dateMs: clock.dateMs,
+      ...this.#data.time,
       random,
       logger,
     })

@@ -25,7 +25,7 @@ import { Mutex } from '../../base/async/mutex.js'
 import { program } from '../../base/caller.js'
 import { hasCode, invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
-import type { Clock } from '../../base/time/clock.js'
+import type { AgreedTime, Clock } from '../../base/time/clock.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -35,7 +35,7 @@ import type { Topics } from '../../topics/controller/index.js'
 import type { ExportRecordsRequest, GetClusterStatusResponse } from '../../wire/index.js'
 import { type SavingRecords, uploadBackup } from './upload-backup.js'
 
-export interface ScheduledBackupsOptions {
+export interface ScheduledBackupsOptions extends AgreedTime {
   readonly configuration: BackupConfiguration
   readonly store: Pick<ReplicatedStore, 'snapshot' | 'getRaftStatus' | 'range'>
   readonly topics: Pick<Topics, 'exportRecords'>
@@ -45,8 +45,6 @@ export interface ScheduledBackupsOptions {
   readonly owner: BackupOwner
   readonly archive?: BaseArchive | undefined
   readonly clock: Clock
-  /** Wall-clock time in milliseconds since the Unix epoch. */
-  readonly dateMs: () => number
   /** Called when the backups that were in the target have disappeared. */
   readonly onGap?: () => void
   readonly onFailure?: (error: unknown) => void
@@ -153,6 +151,7 @@ export class ScheduledBackups {
     const { configuration, archive, store, dateMs, clusterStatus } = this.#options
     const { signal } = this.#closing
     if (this.#lateRecords !== undefined) return
+    await this.#options.readClocks?.()
     const last = await this.#findLast()
     // An archive checks its own files, and each new timeline starts without a backup.
     if (last === undefined && this.lastBackupMs !== undefined && archive === undefined) {
@@ -202,6 +201,7 @@ export class ScheduledBackups {
     const retention = this.#retention
     await this.#beginKeyChange(origin)
     await retention.beforeAttempt()
+    await this.#options.readClocks?.()
     const startMs = dateMs()
     // The linearizable read ensures that a follower has every write acknowledged before the file's
     // timestamp.

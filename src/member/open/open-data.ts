@@ -1,4 +1,5 @@
 import { ActivityLog } from '../../api/grpc/index.js'
+import type { AgreedTime } from '../../base/time/clock.js'
 import type { Problem } from '../../domain/problems/kinds.js'
 import type { ProblemSource } from '../../domain/problems/problem-sources.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -24,6 +25,7 @@ import { ProcessStatuses, type ProcessStatusesOptions } from '../report/process-
 import { tlsProblems } from '../report/tls-status.js'
 import type { IdentifiedStartup, Startup } from '../startup.js'
 import { startsEmpty } from '../startup.js'
+import { openAgreedTime } from './agreed-time.js'
 import { concludeForce } from './forced-start.js'
 import { withInitialRetention } from './initial-retention.js'
 import { type MemberStoreOptions, openMemberStore } from './open-store.js'
@@ -31,6 +33,7 @@ import { type MemberStoreOptions, openMemberStore } from './open-store.js'
 export interface OpenedData extends MemberStoreOptions {
   readonly store: ReplicatedStore
   readonly statuses: ProcessStatuses
+  readonly time: AgreedTime
   readonly extras: AttachedExtras
 }
 
@@ -135,7 +138,7 @@ export async function openData(
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers, extras)
-  return { ...storeOptions, store, statuses, extras: attached }
+  return { ...storeOptions, store, statuses, time: openAgreedTime(storeOptions), extras: attached }
 }
 
 /** Plans again only when the members have changed, because that is costly. */

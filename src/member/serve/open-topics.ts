@@ -54,7 +54,7 @@ async function openPartitions(data: OpenedData, isNew: boolean): Promise<Partiti
     network: peers,
     random,
     clock,
-    dateMs: clock.dateMs,
+    ...data.time,
     defer: clock.defer,
     storage: storage && {
       fileSystem: storage.fileSystem,

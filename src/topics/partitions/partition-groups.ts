@@ -3,6 +3,7 @@ import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Random } from '../../base/random.js'
+import type { AgreedTime } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
 import type { WaitOptions } from '../../consensus/driver/index.js'
 import { Ticker } from '../../consensus/driver/raft-node.js'
@@ -57,10 +58,8 @@ export interface PartitionGroup {
 
 export type LeaderListener = (id: bigint, leaderId: MemberId, term: number) => void
 
-export interface PartitionGroupsOptions extends PartitionSpaceOptions {
+export interface PartitionGroupsOptions extends PartitionSpaceOptions, AgreedTime {
   readonly memberId: MemberId
-  /** Returns the Unix time in milliseconds. */
-  readonly dateMs: () => number
   readonly random: Random
   /** If undefined, data is kept in memory only. */
   readonly storage?: PartitionStorageOptions | undefined
@@ -233,6 +232,8 @@ export class PartitionGroups {
    * `leader-changed` or `request-timed-out`, the append may still commit.
    */
   async append(id: bigint, records: readonly Uint8Array[], options: AppendOptions = {}) {
+    const reading = this.#options.readClocks?.()
+    if (reading !== undefined) await reading
     return { baseOffset: await this.#replica(id).writer.append(records, options) }
   }
 

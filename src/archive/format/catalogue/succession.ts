@@ -84,7 +84,16 @@ function earliestStartMs(timeline: Timeline, all: readonly Timeline[]): number {
   // Retention leaves two bases, so a single one is the first.
   const mayBeTrimmed = periods.flatMap(({ bases }) => bases).length > 1
   const parent = mayBeTrimmed ? all.find((each) => unforkedId(each) === lineage?.parent) : undefined
-  return Math.min(startMsOf(timeline), lineage?.startMs ?? (parent?.end.timeMs ?? Infinity) + 1)
+  const recordedMs = lineage?.startMs ?? (parent?.end.timeMs ?? Infinity) + 1
+  // If it began with a clock that was ahead, the correction shows when it was already running.
+  const afterMs = all.find((each) => unforkedId(each) === lineage?.parent)?.end.timeMs ?? Infinity
+  return timeline.stretches
+    .flatMap(({ stepsBack }) => stepsBack)
+    .filter(({ timeMs }) => timeMs > afterMs)
+    .reduce(
+      (least, { timeMs }) => Math.min(least, timeMs),
+      Math.min(startMsOf(timeline), recordedMs),
+    )
 }
 
 /** A cluster that was never written to has no keys to lose. */

@@ -33,6 +33,8 @@ export interface Stretch {
   readonly last: Position
   readonly lastSegment: SegmentId
   readonly segments: number
+  /** The end of its first segment that has a time. */
+  readonly firstDated?: Position | undefined
   /** The ends of the segments in which the cluster's clock stepped back. Normally empty. */
   readonly stepsBack: readonly Position[]
 }
@@ -219,6 +221,7 @@ export function stretchesOf(segments: readonly SegmentId[], startMs: number): St
     const { run, firstIndex, last } = lastSegment
     const open = stretches.at(-1)
     const step = last.timeMs < (open?.last.timeMs ?? startMs) ? [last] : []
+    const dated = last.timeMs > 0 ? last : undefined
     if (open === undefined || firstIndex > open.last.index + 1) {
       stretches.push({
         run,
@@ -226,6 +229,7 @@ export function stretchesOf(segments: readonly SegmentId[], startMs: number): St
         last,
         lastSegment,
         segments: 1,
+        firstDated: dated,
         stepsBack: step,
       })
     } else if (last.index > open.last.index) {
@@ -235,6 +239,7 @@ export function stretchesOf(segments: readonly SegmentId[], startMs: number): St
         last,
         lastSegment,
         segments: open.segments + 1,
+        firstDated: open.firstDated ?? dated,
         stepsBack,
       }
     }

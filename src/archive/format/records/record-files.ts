@@ -24,7 +24,10 @@ export interface RecordCursor {
   /** Retention had removed the records before it. */
   readonly firstOffset: number
   readonly endOffset: number
-  /** The last batch, by which a writer recognizes the partition. Undefined if there is none. */
+  /**
+   * The last batch, by which a writer recognizes the partition, and a time at which it was the last.
+   * Undefined if there is none.
+   */
   readonly last?:
     | { readonly offset: number; readonly checksum: number; readonly dateMs: number }
     | undefined
@@ -80,6 +83,11 @@ const tableSchema = v.array(
     batches: countSchema,
   }),
 )
+
+/** How far the keys' time moves before a writer confirms a partition's end again. It bounds the chunks per second. */
+export function confirmationPauseMs(partitions: number): number {
+  return Math.max(5000, 100 * partitions)
+}
 
 export function recordRunFolder({ timeline, writer, startMs }: RecordRunId): string {
   return `${archiveFolder}/${timeline}-${writer}-records-${padded(startMs)}`

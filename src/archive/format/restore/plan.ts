@@ -37,7 +37,10 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
     const message = `timeline ${timeline.id} cannot be restored: it has no snapshot${causes}`
     throw new MetastoreError(timeline.unreadable?.code ?? 'data-corrupt', message)
   }
-  const hasReached = (position: Position) => compare(position, point) <= 0
+  // A position that a wrong clock has dated ahead precedes whatever a later one precedes.
+  const witnesses = point.kind === 'time' ? witnessesOf(timeline, point.timeMs) : []
+  const hasReached = (position: Position) =>
+    compare(position, point) <= 0 || witnesses.some(({ index }) => index > position.index)
   // A revision is best restored from before its entry: a later base includes the lease and user
   // changes that followed it.
   const isBefore = (position: Position) =>
@@ -91,11 +94,24 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
  */
 function earliestOf(timeline: Timeline, first: Position): Position {
   if (first.timeMs > 0) return first
-  const timeMs = timeline.stretches.reduce(
-    (least, { last }) => (last.timeMs > 0 ? Math.min(least, last.timeMs) : least),
+  const timeMs = datedPositions(timeline).reduce(
+    (least, each) => Math.min(least, each.timeMs),
     startMsOf(timeline),
   )
   return { ...first, timeMs }
+}
+
+/** The positions that the catalogue knows, and that have a time. */
+function datedPositions({ stretches }: Timeline): Position[] {
+  return stretches
+    .flatMap(({ firstDated, stepsBack, last }) => [firstDated ?? last, ...stepsBack, last])
+    .filter(({ timeMs }) => timeMs > 0)
+}
+
+/** For a time before the timeline's first snapshot, the positions which show that snapshot's date to be wrong. */
+function witnessesOf(timeline: Timeline, timeMs: number): Position[] {
+  if (timeMs >= startMsOf(timeline)) return []
+  return datedPositions(timeline).filter((each) => each.timeMs <= timeMs)
 }
 
 /** Plans the replay of a whole period, from its oldest base. */
@@ -105,14 +121,15 @@ export function planPeriod(timeline: Timeline, period: Period): Plan {
 
 /**
  * Returns a test for whether no entry after a position is needed to restore `point`. A time does not
- * count if the clock later stepped back from it, unless to a time before the archive began.
+ * count if the clock later stepped back from it, unless the archive began in between.
  */
 export function pastTest(timeline: Timeline, point: Point): (position: Position) => boolean {
   if (point.kind !== 'time') return (position) => compare(position, point) >= 0
   const startMs = startMsOf(timeline)
   const steps = timeline.stretches
     .flatMap(({ stepsBack }) => stepsBack)
-    .filter(({ timeMs }) => timeMs >= startMs)
+    .filter(({ timeMs }) => timeMs >= startMs || point.timeMs < startMs)
+    .concat(witnessesOf(timeline, point.timeMs))
   return ({ index, timeMs }) =>
     timeMs > point.timeMs && !steps.some((step) => step.index > index && step.timeMs < timeMs)
 }

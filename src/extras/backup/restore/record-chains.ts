@@ -1,4 +1,4 @@
-import type { RecordChunk } from '../../../archive/format/index.js'
+import type { RecordChunk, RecordRunId } from '../../../archive/format/index.js'
 import { type Cut, hasAllExpired, SpanMeter } from '../../../topics/partitions/index.js'
 
 /** One version of a partition in a timeline: the base's, a chain of chunks, or the two joined. */
@@ -13,6 +13,8 @@ export interface Copy extends Pick<RecordChunk, 'epoch' | 'term'> {
   isComplete: boolean
   /** Whether records that it should have expired before they were archived. */
   hasExpired?: boolean
+  /** When the chain last had all of the partition. */
+  currentMs?: number
 }
 
 /** Sorts a timeline's chunks into chains, and measures each. It is pure. */
@@ -34,7 +36,7 @@ export class Chains {
   }
 
   /** Chunks must come in the order in which they were written. */
-  add(chunk: RecordChunk): void {
+  add(chunk: RecordChunk, run: RecordRunId): void {
     const { groupId, sinceMs, epoch, term, firstOffset } = chunk
     const cut = this.#cutOf(groupId, epoch)
     if (cut === undefined) return
@@ -64,8 +66,14 @@ export class Chains {
     if (chunk.savedMs <= untilMs) meter.expire(firstOffset)
     else if (chunk.expired > 0 && !meter.isCut) chain.hasExpired = true
     meter.add(chunk.offset, chunk.batches)
+    // Either time may be too late, if a clock was ahead.
+    const existedMs = Math.min(chunk.savedMs, chunk.last?.dateMs ?? chunk.savedMs)
+    meter.attest(chunk.endOffset, existedMs)
     // A run manifest shows records whose segments are lost.
-    if (chunk.last && chunk.last.dateMs <= untilMs) meter.reach(chunk.endOffset)
+    if (chunk.last && existedMs <= untilMs) meter.reach(chunk.endOffset)
+    // A manifest only repeats the cursors, so its stamp says nothing about an empty partition.
+    const isDated = chunk.last !== undefined || chunk.savedMs > run.startMs
+    if (isDated && chunk.endOffset <= meter.seenOffset) chain.currentMs = existedMs
     chain.isComplete ||= chunk.isComplete
   }
 

@@ -68,8 +68,12 @@ export interface RecordsPlan extends SavedCopies {
   /** Why newer snapshots, and why segments, were not used. */
   readonly failures: readonly MetastoreError[]
   readonly damagedSegments: readonly MetastoreError[]
-  /** Whether any partition is only as recent as its snapshot. */
-  readonly isOfSnapshot: boolean
+  /** The partitions that are only as recent as their snapshot. */
+  readonly ofSnapshot: ReadonlySet<bigint>
+  /** The time up to which each partition is known to have its records. */
+  readonly currentMs: ReadonlyMap<bigint, number>
+  /** The partitions that may have records from after the moment, because of a wrong clock. */
+  readonly uncertain: readonly bigint[]
   /** The partitions that are known to lack records. */
   readonly incomplete: readonly bigint[]
 }
@@ -78,7 +82,7 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
   const reader = new RecordReader(query.segments ?? query.target, query.signal)
   const [failures, damagedSegments]: [MetastoreError[], MetastoreError[]] = [[], []]
   const open = new Map(query.wanted)
-  const chosen = new Map<bigint, Copy & { readonly history: SavedHistory }>()
+  const chosen = new Map<bigint, Copy & { readonly history: SavedHistory; currentMs: number }>()
   const sources: RecordSource[] = []
   let newest: Base | undefined
   for (const history of query.histories) {
@@ -87,20 +91,20 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
     const base = await findBase(left, history, failures)
     newest ??= base
     const runs = await runsAfter(reader, history, base)
-    const chains = new Chains(base?.copies, snapshotDateMs(base?.name ?? '') ?? 0, (id, epoch) =>
-      cutOf(left, id, epoch),
-    )
+    const baseMs = snapshotDateMs(base?.name ?? '') ?? 0
+    const chains = new Chains(base?.copies, baseMs, (id, epoch) => cutOf(left, id, epoch))
     for (const run of runs) {
       for await (const chunk of reader.chunks(run, history.throughMs)) {
         if (chunk instanceof MetastoreError) damagedSegments.push(chunk)
-        else chains.add(chunk)
+        else chains.add(chunk, run)
       }
     }
     for (const [id, { lineage }] of open) {
       // A chain that never caught up may have less than the one that it was to replace.
       for (const copy of chains.copiesOf(id)) {
+        const currentMs = Math.max(copy.currentMs ?? 0, copy.hasBase ? baseMs : 0)
         if (copy.meter.span.endOffset > (chosen.get(id)?.meter.span.endOffset ?? -1))
-          chosen.set(id, { ...copy, history })
+          chosen.set(id, { ...copy, history, currentMs })
         if (copy.isComplete && !copy.isLate && open.delete(id)) break
       }
       if (lineage === undefined) open.delete(id)
@@ -130,7 +134,11 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
     failures,
     damagedSegments,
     base: newest,
-    isOfSnapshot: [...chosen.values()].some(({ sinceMs }) => sinceMs === undefined),
+    ofSnapshot: new Set(
+      [...chosen].flatMap(([id, { sinceMs }]) => (sinceMs === undefined ? id : [])),
+    ),
+    currentMs: new Map([...chosen].map(([id, { currentMs }]) => [id, currentMs])),
+    uncertain: [...chosen].flatMap(([id, { meter }]) => (meter.isUncertain ? id : [])),
     incomplete: [...chosen].flatMap(([id, { meter, isComplete, hasExpired }]) =>
       meter.span.missing > 0 || hasExpired || !isComplete ? id : [],
     ),

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import {
   type Catalogue,
+  confirmationPauseMs,
   RecordReader,
   skippingUnreadable,
   snapshotDateMs,
@@ -60,7 +61,7 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
   const plan = await skippingUnreadable(target, (segments) =>
     planRecords({ target, segments, histories, wanted, untilMs, opened, signal }),
   )
-  const { base, failures, source, spans, isOfSnapshot } = plan
+  const { base, failures, source, spans, ofSnapshot } = plan
   // Permissions can be corrected, but damage must not keep the keys from being restored.
   const unread = failures.find(({ code }) => code !== 'data-corrupt')
   if (base === undefined && unread !== undefined) throw unread
@@ -76,8 +77,8 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
       spans: new Map(),
     }
     const summary = summaryOf(plan, base?.summary ?? none)
-    const found = { source, summary, isOlder: isOfSnapshot && savedRevision < replayed.revision }
-    const isDated = base !== undefined && (isOfSnapshot || spans.size === 0)
+    const found = { source, summary, lagsMs: lagsOf(plan, wanted, replayed, savedRevision) }
+    const isDated = base !== undefined && (ofSnapshot.size > 0 || spans.size === 0)
     return { found, savedMs: isDated ? snapshotDateMs(base.name) : undefined, warnings }
   }
   const names = new Set(await target.list('', { signal }))
@@ -90,12 +91,34 @@ export async function fetchRecords(request: RecordsRequest): Promise<ArchivedRec
   return { warnings: [...warnings, warning] }
 }
 
+/** Keys and records are archived separately, so even a healthy backup has one a little before the other. */
+const usualLagMs = 5000
+
+/** How far the partitions that are older than the keys lag behind them. */
+function lagsOf(
+  { currentMs, ofSnapshot }: RecordsPlan,
+  wanted: Standings,
+  { timeMs, revision }: Replayed,
+  savedRevision: number,
+): Map<bigint, number> {
+  const lagsMs = new Map<bigint, number>()
+  const toleranceMs = confirmationPauseMs(wanted.size) + usualLagMs
+  for (const [id, ms] of currentMs) {
+    const isOlder = ofSnapshot.has(id) ? savedRevision < revision : timeMs - ms > toleranceMs
+    if (isOlder) lagsMs.set(id, timeMs - ms)
+  }
+  return lagsMs
+}
+
 function warningsOf(
-  { base, failures, damagedSegments, incomplete }: RecordsPlan,
+  { base, failures, damagedSegments, incomplete, uncertain }: RecordsPlan,
   wanted: Standings,
 ): string[] {
   const [segment, ...more] = damagedSegments
-  const names = incomplete.map((id) => `${wanted.get(id)?.topic}/${partitionOf(id)}`)
+  const naming = (ids: readonly bigint[], problem: string): string[] => {
+    const names = ids.map((id) => `${wanted.get(id)?.topic}/${partitionOf(id)}`)
+    return names.length > 0 ? [`${problem}: ${namePartitions(names)}`] : []
+  }
   return [
     ...failures.map(
       ({ message }) => `${base ? 'used older' : 'skipped damaged'} topic records: ${message}`,
@@ -105,9 +128,8 @@ function warningsOf(
           `skipped damaged topic records: ${segment.message}${more.length > 0 ? `, and ${more.length} more` : ''}`,
         ]
       : []),
-    ...(names.length > 0
-      ? [`partitions that came back with records missing: ${namePartitions(names)}`]
-      : []),
+    ...naming(incomplete, 'partitions that came back with records missing'),
+    ...naming(uncertain, 'partitions that may have kept later records, because a clock was wrong'),
   ]
 }
 

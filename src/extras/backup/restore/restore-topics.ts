@@ -29,8 +29,8 @@ export interface PlannedRecords {
 export interface FoundRecords {
   readonly source: RecordSource
   readonly summary: RecordsSummary
-  /** Whether the restored keys are of a later revision than the snapshot of these records. */
-  readonly isOlder?: boolean
+  /** The partitions whose records are older than the restored keys, and by how much. */
+  readonly lagsMs?: ReadonlyMap<bigint, number>
 }
 
 /**

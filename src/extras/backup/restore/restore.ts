@@ -328,7 +328,7 @@ export async function restore(
     topics: topics.count,
     records: summary,
     rewoundConsumers: rewound.length,
-    missingRecords: describeMissingRecords(topics, spans, found?.isOlder === true),
+    missingRecords: describeMissingRecords(topics, spans, found?.lagsMs),
   }
 }
 

@@ -104,8 +104,10 @@ export class LocalCopies {
       const { untilMs, restoredTerm } = standing.lineage?.hold ?? {}
       const restored =
         copy.last.term === leaderlessTerm ? disk.standings?.get(groupId)?.lineage?.hold : undefined
+      // The restore has cut this replica already, and the backup knew more about wrong clocks.
+      const isRestored = source === '' && restored?.isRestored === true
       const { span, isCut } = await copy.measure(
-        { offset, untilMs },
+        { offset, untilMs: isRestored ? undefined : untilMs },
         signal,
         restored?.restoredOffset,
       )

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/time/clock.js'
+import { clockToleranceMs } from '../../../domain/problems/clocks.js'
 import { headerOf } from './record-batch.js'
 import { type AgeLimit, BatchReader } from './record-store.js'
 import type { Records } from './records.js'
@@ -18,6 +19,8 @@ export class RecordAges {
   readonly #startMs: number
   /** The latest time at startup that the stored records confirm. */
   #confirmedStartMs: number | undefined
+  /** The end offset when the clock was first found set back. It may have been wrong before, or be so now. */
+  #undatedOffset: number | undefined
   /** End offsets by monotonic time, oldest first, going back one retention period. */
   readonly #seen: { readonly atMs: number; readonly endOffset: number }[] = []
 
@@ -29,15 +32,22 @@ export class RecordAges {
     this.#startMs = clock.nowMs()
   }
 
-  /** The timestamp for a new batch. It ignores a clock that was set back. */
+  /** The timestamp for a new batch. It follows a clock that was set back, as the time of a revision does. */
   timestamp(): number {
-    return Math.floor(Math.max(this.#dateMs(), this.#startDateMs + this.#uptimeMs()))
+    const dateMs = this.#dateMs()
+    if (dateMs < this.#startDateMs + this.#uptimeMs() - clockToleranceMs)
+      this.#undatedOffset ??= this.#records.endOffset
+    return Math.floor(dateMs)
   }
 
   async limit(maxAgeMs: number): Promise<AgeLimit> {
     this.#confirmedStartMs ??= await this.#confirmStart()
     const nowMs = Math.min(this.#dateMs(), this.#confirmedStartMs + this.#uptimeMs())
-    return { keptFromMs: nowMs - maxAgeMs, expiredOffset: this.#sample(maxAgeMs) }
+    return {
+      keptFromMs: nowMs - maxAgeMs,
+      expiredOffset: this.#sample(maxAgeMs),
+      undatedOffset: this.#undatedOffset,
+    }
   }
 
   #uptimeMs(): number {

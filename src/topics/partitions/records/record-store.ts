@@ -164,6 +164,8 @@ export interface Retention {
 export interface AgeLimit {
   readonly keptFromMs: number
   readonly expiredOffset: number
+  /** From here on, timestamps may be too old, so only `expiredOffset` counts. */
+  readonly undatedOffset?: number | undefined
 }
 
 /** Finds the batches that exceed the retention limits. */
@@ -186,8 +188,9 @@ export class OldBatchReader implements RecordReader {
   add(batch: RecordBatch): void {
     const { dateMs } = headerOf(batch.data)
     const bytes = this.bytes + batch.data.length
-    const { keptFromMs, expiredOffset } = this.#age
-    const isYoung = dateMs >= keptFromMs && endOffsetOf(batch) > expiredOffset
+    const { keptFromMs, expiredOffset, undatedOffset = Number.POSITIVE_INFINITY } = this.#age
+    const mayBeYoung = dateMs >= keptFromMs || batch.baseOffset >= undatedOffset
+    const isYoung = mayBeYoung && endOffsetOf(batch) > expiredOffset
     this.isFull = isYoung && bytes > this.#excessBytes
     if (this.isFull) {
       this.keptSinceMs = dateMs

@@ -179,7 +179,7 @@ export class Records {
     const excessBytes = maxBytes === undefined ? 0 : this.#sizeBytes - maxBytes
     const areYoung = this.#keptSinceMs !== undefined && this.#keptSinceMs >= keptFromMs
     if (areYoung && expiredOffset <= from && excessBytes <= 0) return undefined
-    const reader = new OldBatchReader(from, { keptFromMs, expiredOffset }, excessBytes)
+    const reader = new OldBatchReader(from, { ...age, keptFromMs, expiredOffset }, excessBytes)
     await this.#read(reader, this.#endOffset)
     if (from === this.#firstOffset && reader.nextOffset === from) {
       this.#keptSinceMs = reader.keptSinceMs

@@ -27,6 +27,7 @@ function partition() {
     restart() {
       ages = start()
     },
+    timestamp: () => ages.timestamp(),
     append: () =>
       batches.push({ baseOffset: batches.length, data: encodeGap(1, ages.timestamp()) }),
     async expiredAfter(hours: number) {
@@ -52,12 +53,25 @@ test.each([false, true])(
   },
 )
 
-test('a record written while the clock was behind is kept for the whole period', async () => {
-  const { at, append, restart, expiredAfter } = partition()
-  at.errorMs = -yearMs
-  append()
-  at.errorMs = 0
-  at.ms += 1000
+test.each([false, true])(
+  'a record written while the clock was behind is kept for the whole period (restart: %s)',
+  async (restarts) => {
+    const { at, append, restart, expiredAfter } = partition()
+    at.errorMs = -yearMs
+    append()
+    at.errorMs = 0
+    at.ms += 1000
+    if (restarts) restart()
+    const expired = [await expiredAfter(0), await expiredAfter(9.9), await expiredAfter(0.1)]
+    expect(expired).toEqual([0, 0, 1])
+  },
+)
+
+test('timestamps follow a clock that is corrected', () => {
+  const { at, restart, timestamp } = partition()
+  const trueMs = timestamp()
+  at.errorMs = 2 * hourMs
   restart()
-  expect([await expiredAfter(9), await expiredAfter(1)]).toEqual([0, 1])
+  at.errorMs = 0
+  expect(timestamp()).toBe(trueMs)
 })
