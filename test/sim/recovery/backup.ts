@@ -19,6 +19,8 @@ const instantClock = {
 /** The cluster's archive, its faults, and what a restore from it would bring back. */
 export class Backup {
   access: 'working' | 'unreachable' | 'read-only' = 'working'
+  /** Whether it has room only for keys. */
+  rejectsRecords = false
   /** How often it was damaged, lost files, or was replaced with another archive. */
   losses = 0
   /** When a fault last changed it, even for a while. */
@@ -48,7 +50,8 @@ export class Backup {
     this.#bucket = bucket
     this.#isEncrypted = isEncrypted
     bucket.isUnreachable = (host) => this.access === 'unreachable' || host.startsWith('offline')
-    bucket.rejects = () => this.access === 'read-only'
+    bucket.rejects = (_, name) =>
+      this.access === 'read-only' || (this.rejectsRecords && name.includes('records'))
     bucket.onChange = (change, name) => {
       this.changes++
       this.#hasChanged = true

@@ -3,6 +3,7 @@ import { addUsers } from './access.js'
 import { checkBackup } from './backup-rules.js'
 import { Operator } from './operator.js'
 import { Oracle } from './oracle.js'
+import { correctClocks, markMoment, misdateFirstStart } from './programs/clocks.js'
 import { startPrograms } from './programs/index.js'
 import { drawScenario, parseScenario, type Scenario } from './scenario.js'
 import { Site } from './site.js'
@@ -34,6 +35,7 @@ async function play(seed: number, scenario: Scenario, note = (_: string) => {}) 
 
 async function perform(stage: Stage, scenario: Scenario, seed: number): Promise<void> {
   const { site, oracle, operator } = stage
+  misdateFirstStart(site, seed)
   for (const name of site.names) site.launch(name)
   await site.settle(30_000)
   if (site.has('topics')) await oracle.records.create('a')
@@ -44,10 +46,11 @@ async function perform(stage: Stage, scenario: Scenario, seed: number): Promise<
     await site.wait(1200)
     await site.backup.audit()
   }
+  await correctClocks(stage)
   const programs = await startPrograms(stage, seed)
   for (const step of ['save', ...scenario.steps]) {
     site.note(step)
-    if (site.has('topics')) await site.backup.audit()
+    if (site.has('topics') || site.has('clocks')) await site.backup.audit()
     const [name, ...given] = step.split(' ')
     const { takes, run } = steps[name]
     // A step passes over the machines that are not members at the time.
@@ -62,6 +65,7 @@ async function perform(stage: Stage, scenario: Scenario, seed: number): Promise<
     await oracle.observe()
     for (const program of programs) await program.afterStep()
     await checkBackup(stage)
+    await markMoment(stage)
   }
   site.note('the faults stop')
   site.partition([])

@@ -1,6 +1,7 @@
 // All that the oracle knows: what clients were told, what each disk held, and what the operator agreed to.
 
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
+import { startDateMs } from '../world/environment.js'
 import type { CommandResult, Site } from './site.js'
 
 /** The life of one cluster, from a start on empty disks, a recovery or one of etcd's procedures. */
@@ -20,7 +21,7 @@ export interface Era {
     readonly published: number | undefined
     /** The erased eras of which it could find no write either. */
     readonly traceless: readonly Era[]
-    /** A time by which the revision that the operator has returned to was over. */
+    /** A time by which the point that the operator has returned to was over. */
     readonly untilMs: number | undefined
     readonly sourceRevision: number | undefined
   }
@@ -84,6 +85,8 @@ export class Ledger {
   readonly writes = new Map<string, Write>()
   readonly disks = new Map<string, DiskRecord>()
   readonly eras: Era[] = []
+  /** The times at which no client had a request under way, for `--to TIME`. */
+  readonly moments: { readonly atMs: number; readonly keys: readonly string[] }[] = []
   readonly givenUp = new Set<string>()
   /** The writes that each machine served last, even if it has lost its disk since. */
   readonly lastServed = new Map<string, readonly string[]>()
@@ -164,6 +167,10 @@ export class Ledger {
     return isRestart && this.retracted.has(key) && stoppedMs - atMs < commitLagMs
   }
 
+  momentOf(to: RecoveryRequest['to']): Ledger['moments'][number] | undefined {
+    return this.moments.find(({ atMs }) => to?.kind === 'time' && to.timeMs === startDateMs + atMs)
+  }
+
   recordRun(name: string, { from, to }: RecoveryRequest, { plan, isDone }: CommandResult): void {
     const site = this.#site
     const disk = this.disks.get(name)
@@ -180,14 +187,16 @@ export class Ledger {
     if (plan?.action === 'seed') disk.prepared.sourceRevision = plan.position.revision
     if (from === 'cluster') disk.isWaived = true
     if (from === 'cluster' || (!from && !to)) return
-    const last = to?.kind === 'revision' ? to.revision : Infinity
+    const moment = this.momentOf(to)
+    const revisions = moment?.keys.map((key) => this.writes.get(key).revision)
+    const last = to?.kind === 'revision' ? to.revision : Math.max(...(revisions ?? [Infinity]))
     const source = (from === 'local' ? disk.keys : site.backup.held).filter(
       (key) => this.writes.get(key)?.revision <= last,
     )
     if (isDone)
-      disk.prepared.untilMs = [...this.writes.values()].find(
-        ({ revision }) => revision === last + 1,
-      )?.atMs
+      disk.prepared.untilMs =
+        moment?.atMs ??
+        [...this.writes.values()].find(({ revision }) => revision === last + 1)?.atMs
     // After an empty start, the only timeline that has this revision may be the earlier cluster's.
     const isAmbiguous = [...this.writes].some(
       ([key, { revision }]) => revision === last && !source.includes(key),

@@ -34,7 +34,11 @@ export class Operator {
           ({ revision }) => revision <= request.to?.revision,
         )
         const last = kept.sort((x, y) => y.revision - x.revision || x.atMs - y.atMs)[0]
-        oracle.records.recordRun(name, result.plan?.givesUp ?? [], request.to && (last?.atMs ?? 0))
+        oracle.records.recordRun(
+          name,
+          result.plan?.givesUp ?? [],
+          request.to && (oracle.ledger.momentOf(request.to)?.atMs ?? last?.atMs ?? 0),
+        )
       }
       if (starts && succeeded(result)) site.launch(name)
       return result

@@ -17,6 +17,7 @@ import * as sources from '../../../src/topics/controller/recovery/choose-source.
 import type { ExplorerBug } from '../run/exploration.js'
 import { backupBugs } from './backup-bugs.js'
 import { programBugs } from './programs/index.js'
+import { staleBugs } from './stale-records.js'
 import { volumeBugs } from './volume-bugs.js'
 
 /** One for each rule. Most replace a module's function, which only Vitest can do. */
@@ -118,6 +119,7 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     inject: () => vi.spyOn(offsets, 'withOffsetsUpTo').mockReturnValue(undefined),
   },
   ...backupBugs,
+  ...staleBugs,
   ...volumeBugs,
   ...programBugs,
 ]

@@ -94,16 +94,19 @@ async function restoreFile(stage: Stage): Promise<void> {
   oracle.records.passOverBackup()
 }
 
-async function restoreArchive(stage: Stage): Promise<void> {
+/** Returns what the last run has said about topics. */
+export async function restoreArchive(stage: Stage): Promise<readonly string[]> {
   const { site } = stage
-  if (site.backup.access !== 'working') return
+  let warnings: readonly string[] = []
+  if (site.backup.access !== 'working') return warnings
   await site.stop(site.names)
   await site.backup.audit()
-  await restoreEach(stage, site.backup.held, (name, flags) => {
+  await restoreEach(stage, site.backup.held, async (name, flags) => {
     site.backup.giveKeys(site.machine(name).disk)
     const source = { keyFile: site.has('keys') ? keyFile : undefined }
-    return runRestore(site.machine(name), flags, source)
+    warnings = (await runRestore(site.machine(name), flags, source)).missingRecords
   })
+  return warnings
 }
 
 /** Moves each member's data away, and runs `snapshot restore`. If a run fails, all the data moves back. */
@@ -191,7 +194,7 @@ async function loseIdle({ site, oracle }: Stage): Promise<void> {
 }
 
 /** Whether all members are ready voters of one cluster, at their recorded addresses and with free space. */
-async function isWhole({ site, oracle }: Pick<Stage, 'site' | 'oracle'>): Promise<boolean> {
+export async function isWhole({ site, oracle }: Pick<Stage, 'site' | 'oracle'>): Promise<boolean> {
   if (oracle.groups[0]?.names.length !== site.names.length) return false
   for (const name of site.names) {
     if (site.machine(name).disk.capacityBytes !== Infinity) return false

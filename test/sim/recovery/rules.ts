@@ -36,6 +36,7 @@ export const rules: readonly Rule[] = [
   { number: 5, afterStep: reportsIncomplete },
   { number: 6, afterStep: servesNamedSource, afterRun: obeysSource },
   { number: 6, afterStep: neverCrashes },
+  { number: 6, afterStep: dropsLaterWrites, afterRun: findsMoment },
   { number: 7, afterStep: opensNoDoor, afterRun: expectAccess },
 ]
 
@@ -194,6 +195,32 @@ function obeysSource({ ledger, report }: Evidence, { name, request, plan, error 
   const { keys, prepared } = ledger.disks.get(name)
   if (taken !== from || (plan.action === 'nothing' && !prepared && keys.length > 0))
     report('a named source is ignored', `${name}, ${from}: ${plan.reason}`)
+}
+
+function findsMoment(
+  { site: { backup, cluster }, ledger, report }: Evidence,
+  { request, error }: Run,
+): void {
+  const chosen = ledger.momentOf(request.to)
+  if (!chosen || !hasCode(error, 'time-not-recorded')) return
+  // An archive begins with a snapshot, and faults and retention can remove the earlier ones.
+  const isCovered = backup.names.some(
+    (name) => name.endsWith('.base') && cluster.bucket.storedMs.get(name) < chosen.atMs,
+  )
+  if (isCovered && backup.losses === 0 && !backup.hadGap)
+    report('a moment that the backup covers is rejected', error.message)
+}
+
+function dropsLaterWrites({ ledger, groups, report }: Evidence): void {
+  for (const { era, keys } of groups) {
+    const untilMs = era.recovery?.untilMs
+    if (!ledger.moments.some(({ atMs }) => atMs === untilMs)) continue
+    const later = keys.filter((key) => {
+      const atMs = ledger.writes.get(key)?.atMs
+      return atMs > untilMs && atMs < era.beganMs
+    })
+    if (later.length > 0) report('a write from after the chosen moment returns', `${later}`)
+  }
 }
 
 function neverCrashes({ site, report }: Evidence): void {

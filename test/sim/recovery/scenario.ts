@@ -21,11 +21,13 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (seed % 4 === 0) chosen.push('users')
   if (seed % 3 === 0) chosen.push('topics')
   if (seed % 5 < 2) chosen.push('programs')
+  if (seed % 7 < 2 && chosen.includes('backup')) chosen.push('clocks')
   // The members that are left if every `grow` and `shrink` succeeds.
   let names = machineNames.slice(0, size)
   const one = () => pick(names)
   const some = () => names.filter(() => below(2) === 0).join('') || one()
   const named = chosen.includes('backup') ? ['backup', 'to'] : []
+  if (chosen.includes('clocks')) named.push('time', 'time', 'time')
   const source = () => pick(['any', 'any', 'any', 'any', 'local', 'local', 'cluster', ...named])
   const operands = { one, some, source, count: () => 1 + below(pick([10, 40, 120])) }
   const pool = Object.entries(steps).flatMap(([name, { weight, needs }]) =>
@@ -57,7 +59,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
 export function parseScenario(text: string): Scenario {
   const patterns = () => {
     const machine = `[${machineNames.join('')}]`
-    const source = '(any|local|cluster|backup|to)'
+    const source = '(any|local|cluster|backup|to|time)'
     return { one: machine, some: `${machine}+`, source, count: '\\d+' }
   }
   return parseWith({ maxSize: machineNames.length, features, steps, patterns }, text)

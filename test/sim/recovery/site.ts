@@ -17,8 +17,17 @@ import {
 import type { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile, writtenRange } from './backup.js'
 
-/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, topics, and connected programs. */
-export const features = ['backup', 'keys', 'auto', 'wal', 'users', 'topics', 'programs'] as const
+/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, topics, connected programs, and wrong clocks with `--to TIME`. */
+export const features = [
+  'backup',
+  'keys',
+  'auto',
+  'wal',
+  'users',
+  'topics',
+  'programs',
+  'clocks',
+] as const
 export type Feature = (typeof features)[number]
 
 export interface Setup {
@@ -45,6 +54,8 @@ export class Site {
   /** Where the members archive from their next start on. */
   backupUrl = bucketUrl
   readonly launches = new Map<string, { atMs: number; logged: number }>()
+  /** How far each member's wall clock is ahead. */
+  readonly clockErrorsMs = new Map<string, number>()
   /** Called at the moment that a member opens its client port. */
   onOpen: (name: string) => void = () => {}
   /** Called when a member deletes a replica that has moved to another. */
@@ -138,7 +149,10 @@ export class Site {
       if (machine.process) this.#partitions.set(machine.process, groups)
       return groups
     }
-    machine.start([...this.flagsOf(name), ...flags], { tuning: { ...tuning, wrapPartitions } })
+    machine.start([...this.flagsOf(name), ...flags], {
+      tuning: { ...tuning, wrapPartitions },
+      dateOffsetMs: () => this.clockErrorsMs.get(name) ?? 0,
+    })
   }
 
   partitionsOf(name: string): PartitionGroups | undefined {

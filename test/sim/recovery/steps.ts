@@ -6,7 +6,9 @@ import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'
 import { backupSteps } from './backup-steps.js'
 import { procedures } from './procedures.js'
+import { clockSteps, momentToRestore } from './programs/clocks.js'
 import type { Site } from './site.js'
+import { restoreStale } from './stale-records.js'
 import { type Stage, type Step, step } from './step.js'
 
 export const steps: Record<string, Step> = {
@@ -64,6 +66,8 @@ export const steps: Record<string, Step> = {
 
   ...backupSteps,
   ...procedures,
+  ...clockSteps,
+  'restore-stale': step(3, ['count'], restoreStale, 'topics'),
 
   reassign: step(
     5,
@@ -129,7 +133,10 @@ export const steps: Record<string, Step> = {
 
 function requestFor({ site, oracle }: Stage, source: string): RecoveryRequest {
   if (source === 'any') return {}
-  if (source !== 'to') return { from: source as 'local' | 'backup' | 'cluster' }
+  const timeMs = source === 'time' ? momentToRestore({ site, oracle }) : undefined
+  if (timeMs !== undefined) return { to: { kind: 'time', timeMs } }
+  if (source !== 'to' && source !== 'time')
+    return { from: source as 'local' | 'backup' | 'cluster' }
   const revisions = site.backup.held.map((key) => oracle.ledger.writes.get(key)?.revision ?? 0)
   // The archive's first snapshot has one write per member.
   const revision = Math.max(site.names.length + 2, ...revisions) - 1
