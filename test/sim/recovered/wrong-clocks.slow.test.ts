@@ -17,12 +17,17 @@ class ClockSite extends TopicSite {
 
   /** Starts a sole member, whose clock nobody can overrule. */
   static async boot(errorMs: number): Promise<ClockSite> {
-    const site = new ClockSite(new SimulatedCluster({ names: ['a'], flags: recordFlags }))
+    const flags = recordFlags.filter((flag) => flag !== '--restore-if-empty')
+    const site = new ClockSite(new SimulatedCluster({ names: ['a'], flags }))
     site.names = ['a']
     site.errorMs = errorMs
     site.cluster.machine('a').start(site.cluster.flagsOf('a'), { dateOffsetMs: () => site.errorMs })
+    // The first snapshot then has a revision with a time.
+    site.cluster.bucket.isUnreachable = () => true
     await site.cluster.converged()
-    await site.cluster.advance(3000)
+    await put(site.cluster, 'a', 'key', 'start')
+    site.cluster.bucket.isUnreachable = () => false
+    await site.cluster.advance(5000)
     await site.create()
     return site
   }
@@ -79,7 +84,9 @@ test('going back finds a timeline that began while the clock was ahead', async (
   await site.write('first')
   cluster.wipeDisk('a')
   site.errorMs = 48 * hourMs
-  cluster.machine('a').start(cluster.flagsOf('a'), { dateOffsetMs: () => site.errorMs })
+  cluster
+    .machine('a')
+    .start([...cluster.flagsOf('a'), '--restore-if-empty'], { dateOffsetMs: () => site.errorMs })
   await cluster.converged()
   await site.write('misdated')
   site.errorMs = 0

@@ -57,12 +57,13 @@ test.each([false, true])(
   'a record written while the clock was behind is kept for the whole period (restart: %s)',
   async (restarts) => {
     const { at, append, restart, expiredAfter } = partition()
+    await expiredAfter(0)
     at.errorMs = -yearMs
     append()
     at.errorMs = 0
     at.ms += 1000
     if (restarts) restart()
-    const expired = [await expiredAfter(0), await expiredAfter(9.9), await expiredAfter(0.1)]
+    const expired = [await expiredAfter(0.1), await expiredAfter(9.8), await expiredAfter(0.3)]
     expect(expired).toEqual([0, 0, 1])
   },
 )
