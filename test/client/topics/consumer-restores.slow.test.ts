@@ -201,9 +201,11 @@ describe.each([
     await commitNext()
     const { value } = await consumer.next()
     topic.stored = isReused ? { ...stored, modRevision: topic.revision } : stored
+    const { revision } = topic
     await consumer.commit(value)
     await consumer.commit(value)
-    expect(topic.offsets).toEqual({ 0: 1 })
+    // Only the write itself reveals a reused revision, and a second one repairs it.
+    expect([topic.offsets, topic.revision - revision]).toEqual([{ 0: 1 }, isReused ? 2 : 1])
     const [next] = await Promise.all([consumer.next(), topic.settle()])
     expect([topic.seen, next.value.value, warnings]).toEqual(['(3>1)', 'b', []])
   })
@@ -230,6 +232,43 @@ test('a batch that is finished after a restore commits only the records that sur
   expect([topic.seen, topic.offsets]).toEqual(['abcde(5>3)XYZ', { 0: 0 }])
   await consumer.commit(batch.slice(0, 5))
   expect(topic.offsets).toEqual({ 0: 3 })
+})
+
+test('the record in progress is not committed once the stored offset has moved back', async () => {
+  const topic = new RestoredTopic('abcde')
+  await using consumer = topic.client.topics.consumer('t', { name: 'c', onGap: topic.onGap })
+  await consumer.next()
+  const { stored } = topic
+  await consumer.commit()
+  await consumer.next()
+  await consumer.next()
+  topic.stored = stored
+  await topic.settle()
+  await consumer.commit()
+  expect(topic.offsets).toEqual({ 0: 0 })
+})
+
+test('its own lower offset is no second restore, although the response was lost', async () => {
+  const topic = new RestoredTopic('abcde')
+  await topic.consume({ name: 'c', onGap: topic.onGap })
+  const { stored } = topic
+  topic.restore(3)
+  Object.assign(topic, { stored, losesResponses: true })
+  await topic.run(1500)
+  topic.losesResponses = false
+  topic.append('X')
+  await topic.settle()
+  expect([topic.seen, topic.offsets]).toEqual(['abcde(5>3)X', { 0: 4 }])
+})
+
+test('a consumer starts over if its offset is from an epoch that was given up', async () => {
+  const topic = new RestoredTopic('a')
+  topic.restore(1)
+  topic.append('b')
+  await (await topic.consume({ name: 'c' })).consumer.close()
+  topic.epochs[0][1] = { id: 'another', offset: 1 }
+  await topic.consume({ name: 'c', onGap: topic.onGap })
+  expect(topic.seen).toBe('ab(2>0)ab')
 })
 
 test('an idle consumer fails if its key is missing from the restore', async () => {

@@ -56,6 +56,7 @@ export class FakeTopic {
           }
         const revision = ++this.revision
         this.stored = { value: success[0].requestPut.value, modRevision: revision }
+        if (this.losesResponses) throw new MetastoreError('leader-failed')
         return { succeeded: true, header: { revision }, responses: [{ responsePut: { prevKv } }] }
       },
     },
