@@ -160,6 +160,12 @@ export class RecordOracle {
     for (const record of before) if (!kept.includes(record)) this.#retracted.add(record)
   }
 
+  /** Whether a replica of the record's partition has returned on an old disk. */
+  mayBeReverted(record: string): boolean {
+    const { place } = this.appends.get(record)
+    return [...this.#retracted].some((each) => this.appends.get(each).place === place)
+  }
+
   /** A join gives up the partitions that its plan names, and a return to a revision what came after it. */
   recordRun(name: string, givesUp: readonly string[], untilMs: number | undefined): void {
     const giveUp = (phrase: string, fromMs: number) => {

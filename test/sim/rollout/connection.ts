@@ -121,7 +121,7 @@ export class Connection implements StoreCalls {
         if (isSettled || !this.process.alive) return
         if (!this.isUp) return void this.waiting.push(attempt)
         this.wasReached = true
-        const lose = repeatable ? attempt : () => fail(new MetastoreError('connection-lost'))
+        const lose = repeatable ? repeat : () => fail(new MetastoreError('connection-lost'))
         const { epoch } = this
         const respond = (finish: () => void) => this.deliver(epoch, () => settle(finish), lose)
         this.server.clock.schedule(this.latencyMs(), () => {
@@ -131,6 +131,10 @@ export class Connection implements StoreCalls {
             (error) => respond(() => reject(error)),
           )
         })
+      }
+      const repeat = () => {
+        if (!isSettled) options.onRetry?.()
+        attempt()
       }
       if (signal?.aborted) return abort()
       signal?.addEventListener('abort', abort)
