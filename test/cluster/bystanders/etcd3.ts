@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { Etcd3 } from 'etcd3'
-import { leaseTtlSeconds, type StartBystander, serverName } from './bystander.js'
+import { type Access, leaseTtlSeconds, type StartBystander, serverName } from './bystander.js'
 
 /** The etcd3 package with its default retries and circuit breakers. */
-export const startEtcd3: StartBystander = async (access, key, { onEvent, onFailure }) => {
-  const client = new Etcd3({
+export function connectEtcd3(access: Access): Etcd3 {
+  return new Etcd3({
     hosts: [...access.urls],
     grpcOptions: serverName,
     credentials: {
@@ -13,6 +13,10 @@ export const startEtcd3: StartBystander = async (access, key, { onEvent, onFailu
       privateKey: readFileSync(access.key),
     },
   })
+}
+
+export const startEtcd3: StartBystander = async (access, key, { onEvent, onFailure }) => {
+  const client = connectEtcd3(access)
   const lease = client.lease(leaseTtlSeconds).on('lost', onFailure)
   const watcher = await client.watch().key(key).create()
   watcher.on('put', ({ value }) => onEvent(value.toString())).on('error', onFailure)

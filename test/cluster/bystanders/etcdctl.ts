@@ -1,11 +1,10 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { StartedProcess } from '../../support/started-process.js'
-import { leaseTtlSeconds, type StartBystander } from './bystander.js'
+import { type Access, leaseTtlSeconds, type StartBystander } from './bystander.js'
 
-/** etcdctl, and with it etcd's Go client. Each request is a new process with new connections. */
-export const startEtcdctl: StartBystander = async (access, key, { onEvent, onFailure }) => {
-  const flags = [
+export function etcdctlFlags(access: Access): string[] {
+  return [
     `--endpoints=${access.urls.join(',')}`,
     `--cacert=${access.ca}`,
     `--cert=${access.cert}`,
@@ -14,6 +13,11 @@ export const startEtcdctl: StartBystander = async (access, key, { onEvent, onFai
     '--dial-timeout=20s',
     '--command-timeout=20s',
   ]
+}
+
+/** etcdctl, and with it etcd's Go client. Each request is a new process with new connections. */
+export const startEtcdctl: StartBystander = async (access, key, { onEvent, onFailure }) => {
+  const flags = etcdctlFlags(access)
   const run = (...words: string[]) => promisify(execFile)('etcdctl', [...flags, ...words])
   const start = (readyText: string, ...words: string[]) =>
     StartedProcess.start({ command: 'etcdctl', args: [...flags, ...words], readyText })
