@@ -17,8 +17,8 @@ async function preview(site: Site, request: RecoveryRequest = {}, name = 'a') {
   return { ...plan, ...plan.losses, text: planLines(facts, plan).join('\n') }
 }
 
-const logged = ({ cluster }: Site) =>
-  cluster.logs('a', 'the recovery may have lost writes').map(({ fields }) => fields.hint)
+const logged = ({ cluster }: Site, what = 'recovery') =>
+  cluster.logs('a', `the ${what} may have lost writes`).map(({ fields }) => fields.hint)
 
 /** Returns the last revision, once the backup has it. */
 async function write({ cluster }: Site, count: number): Promise<number> {
@@ -122,6 +122,22 @@ test('a survivor warns in its plan, and once in its log', async () => {
   await site.cluster.stop('a')
   await site.serve('a')
   expect(logged(site)).toEqual([watches, locks])
+  expect(logged(site, 'forced start')).toEqual([])
+})
+
+test.for([true, false])('--force-new-cluster warns once (leases: %s)', async (hasLease) => {
+  const site = await Site.start()
+  const { cluster } = site
+  if (hasLease) await grant(site)
+  await write(site, 1)
+  site.killAll()
+  for (let starts = 0; starts < 2; starts++) {
+    await cluster.start('a', ['--force-new-cluster'])
+    await cluster.converged(['a'])
+    await cluster.stop('a')
+  }
+  const missed = expect.stringContaining('can miss events')
+  expect(logged(site, 'forced start')).toEqual(hasLease ? [missed, locks] : [missed])
 })
 
 test('the only member loses nothing by continuing from its data, and says nothing', async () => {

@@ -1,6 +1,7 @@
 import { isS3Url } from '../../../archive/target/index.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
+import { lostWriteWarnings } from '../../../domain/recovery-warnings.js'
 import { checkedTarget, defaultRaise } from '../../../extras/backup/restore/restore.js'
 import { restoreFromFile } from '../../../extras/backup/restore/restore-file.js'
 import {
@@ -52,6 +53,9 @@ export async function restoreSnapshot(
       : restoreFile(path, request)
   const report = await restoring.finally(() => progress.clear())
   printReport(report, configuration, flags.json, process)
+  const revisions = request.raisedBy === 0 ? 'reused' : 'compacted'
+  for (const warning of lostWriteWarnings(report.leases > 0, revisions))
+    printProblem(process.stderr, `any later writes are lost; ${warning}`)
   if (request.raisedBy === 0 && report.leases > 0) {
     printProblem(process.stderr, reusedRevisionsWarning(report))
   }

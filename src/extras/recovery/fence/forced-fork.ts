@@ -1,6 +1,7 @@
 import { decodeAncestry, encodeAncestry, type Fork } from '../../../archive/format/index.js'
 import { toHexId } from '../../../base/ids.js'
 import { randomPositiveId } from '../../../base/random.js'
+import { lostWriteWarnings } from '../../../domain/recovery-warnings.js'
 import { clusterWaitOf } from '../../../member/cluster-wait.js'
 import type { IdentifiedStartup } from '../../../member/startup.js'
 import type { ReplicatedStore } from '../../../store/index.js'
@@ -17,10 +18,12 @@ export async function recordForcedFork(
   store: ReplicatedStore,
   seen: readonly Fork[],
 ): Promise<void> {
-  const { clock, random } = startup.environment
+  const { clock, random, logger } = startup.environment
   const { clusterId } = startup.identity
   const wait = clusterWaitOf(startup)
   await wait.untilApplied(store)
+  for (const hint of lostWriteWarnings(store.storageStatus().leases > 0, 'reused'))
+    logger.warn('the forced start may have lost writes', { hint })
   const { bootstrap, ancestry, revision, lastWriteMs: timeMs, logEnd } = store.recorded
   const { index, term } = store.recorded.logEndBeforeForce ?? logEnd
   const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []

@@ -47,6 +47,7 @@ test('three members restored from one snapshot form a new cluster with its data'
     expect([code, printed]).toEqual([0, expect.stringContaining('revision 1000000302')])
     expect(printed).toContain('\rrestoring: 301 changes')
     expect(printed).not.toContain('a lease that expires')
+    expect(printed).toMatch(/watches are canceled.*\n.*locks and elections/)
   }
   const servers = await Promise.all(
     names.map((name) =>
@@ -73,7 +74,9 @@ test.each(['level', 'memory'] as const)(
     const flags = ['--data-dir', dataDirectory, '--engine', engine, '--bump-revision', '0']
     expect(await snapshotCommand('restore', file, ...flags)).toEqual([
       0,
-      expect.stringMatching(/1 lease, .*past revision 302, .*watchers miss events/),
+      expect.stringMatching(
+        /can miss events.*\n.*locks.*\n.*1 lease, .*past revision 302, .*watchers miss events/,
+      ),
     ])
     for (const start of ['first', 'second']) {
       await using server = await createMetastore({ dataDirectory, engine })
