@@ -25,6 +25,7 @@ export async function startConsumer(stage: Stage, seed: number): Promise<Program
   ]
   for (const worker of workers) void worker.supervise()
   const afterStep = async () => {
+    for (const worker of workers) worker.judgeRepeats()
     if (oracle.groups.length > 0)
       await site.wait(catchUpMs, () => workers.every((worker) => worker.isIdle))
   }
@@ -32,9 +33,11 @@ export async function startConsumer(stage: Stage, seed: number): Promise<Program
   return {
     afterStep,
     async finish() {
-      if (oracle.groups.length !== 1) return
-      await oracle.records.reread(oracle.groups)
-      for (const worker of workers) await worker.finish()
+      if (oracle.groups.length === 1) {
+        await oracle.records.reread(oracle.groups)
+        for (const worker of workers) await worker.finish()
+      }
+      for (const worker of workers) worker.judgeRepeats()
     },
   }
 }
@@ -48,6 +51,8 @@ class Worker {
   private readonly handled = new Set<string>()
   /** The records whose three writes may have gone to different clusters. */
   private readonly interrupted = new Set<string>()
+  /** The records that it handled again although their work and commit had survived. */
+  private readonly repeated: string[] = []
   private reconnects = 0
   private isBusy = false
   /** The next record may have been read before the reconnect too. */
@@ -83,6 +88,15 @@ class Worker {
       if (rewoundAt === this.reconnects) this.report('a consumer fails again', message)
       rewoundAt = this.reconnects
     }
+  }
+
+  /** Call once the oracle has seen the clusters. One that was given up later may have set the consumer back. */
+  judgeRepeats(): void {
+    const eras = this.stage.oracle.ledger.eras.filter(({ ancestors }) => ancestors)
+    const isOneLine = eras.slice(1).every(({ ancestors }, at) => ancestors.includes(eras[at]))
+    const repeated = this.repeated.splice(0)
+    if (isOneLine && repeated.length > 0)
+      this.report('a consumer repeats work that survived', `${repeated}`)
   }
 
   async finish(): Promise<void> {
@@ -131,8 +145,7 @@ class Worker {
     const isDone = (await this.persist(() => client.get(this.key('done', value)))) !== undefined
     // An old disk rewinds a partition without an epoch that says how far.
     const isExcused = wasInterrupted || this.stage.oracle.records.mayBeReverted(value)
-    if (isDone && !isExcused && reconnects === this.reconnects)
-      this.report('a consumer repeats work that survived', value)
+    if (isDone && !isExcused && reconnects === this.reconnects) this.repeated.push(value)
     await this.persist(() => client.put(this.key('work', value), ''))
     await consumer.commit()
     await this.persist(() => client.put(this.key('done', value), ''))
