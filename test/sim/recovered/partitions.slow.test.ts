@@ -210,6 +210,8 @@ test('a machine without replicas shows a second recovery that a held partition h
   const site = await TopicSite.open({ flags: backupFlags, replicas: 3 })
   const { cluster } = site
   await site.append('one')
+  // Once a has every record, the partitions resume there.
+  await cluster.advance(1000)
   site.killAll()
   await site.bringBack('a')
   await cluster.advance(settleMs)
