@@ -124,7 +124,7 @@ class LockHolders implements Program {
     } catch (error) {
       this.#stage.site.note(`  ${value || name} stops waiting: ${error.message}`)
       contender.state = 'gone'
-      if (!contender.wasUndone)
+      if (!contender.wasUndone && error.code !== 'no-space')
         this.#stage.oracle.report(16, 'a waiter fails without a reason', error.message)
     }
   }
