@@ -119,10 +119,7 @@ test("a restore from an archive's snapshot records its parent, and sees earlier 
     snapshotCommand('restore', file, `--data-dir=${set.path}/${directory}`, ...flags)
   const restoreMember = (directory: string, ...flags: string[]) =>
     restore(directory, ...memberFlags(directory), ...flags)
-  const quietly = (revision: number) => [
-    0,
-    expect.stringMatching(`\nrevision ${revision}\n.*any later writes are lost.*\n$`),
-  ]
+  const quietly = (revision: number) => [0, expect.stringMatching(`\nrevision ${revision}\n$`)]
   for (const member of ['a1', 'b1'])
     expect(await restoreMember(member)).toEqual(quietly(1_000_000_003))
   const [first] = await listRestores(set.cluster.target)
@@ -218,7 +215,7 @@ test('a point that cannot be restored is an error that leaves nothing behind', a
     '--bump-revision',
     '0',
   )
-  expect(printed).toMatch(/restoring \[#+\] 100%.*\nrevision 2\n[^\n]*can miss events[^\n]*\n$/s)
+  expect(printed).toMatch(/restoring \[#+\] 100%.*\nrevision 2\n$/s)
   expect(await readdir(`${set.path}/data`)).not.toContain('restoring')
 })
 

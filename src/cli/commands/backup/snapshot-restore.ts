@@ -53,12 +53,12 @@ export async function restoreSnapshot(
       : restoreFile(path, request)
   const report = await restoring.finally(() => progress.clear())
   printReport(report, configuration, flags.json, process)
+  // Scripts rely on an empty standard error after an ordinary restore.
+  if (report.leases === 0) return
   const revisions = request.raisedBy === 0 ? 'reused' : 'compacted'
-  for (const warning of lostWriteWarnings(report.leases > 0, revisions))
+  for (const warning of lostWriteWarnings(true, revisions))
     printProblem(process.stderr, `any later writes are lost; ${warning}`)
-  if (request.raisedBy === 0 && report.leases > 0) {
-    printProblem(process.stderr, reusedRevisionsWarning(report))
-  }
+  if (request.raisedBy === 0) printProblem(process.stderr, reusedRevisionsWarning(report))
 }
 
 /** Stopping the writers does not stop the revisions: it makes their leases expire. */

@@ -29,7 +29,6 @@ const at = (name: string) => join(root, name)
 const run = (line: string, env = {}) => runLine(line.replaceAll('@', `${root}/`), env)
 const admin = (name = 'old.key') => ({ METASTORE_BACKUP_KEY_FILE: at(name) })
 const prints = (text: string) => ({ code: 0, out: expect.stringContaining(text) })
-const quiet = { code: 0, err: expect.stringMatching(/^(.*any later writes are lost.*\n)*$/) }
 const fails = (text: string) => ({ code: 1, err: expect.stringContaining(text) })
 
 beforeEach(async () => {
@@ -76,7 +75,10 @@ test.each([...archiveReaders, ...fileReaders])('%s asks for its key', async (tem
     expect(result).toMatchObject(fails(text))
     expect(result.out + result.err).not.toMatch(/damaged|bbolt|no backups/)
   }
-  expect(await run(`${line} --backup-key-file @both.key`, admin('new.key'))).toMatchObject(quiet)
+  expect(await run(`${line} --backup-key-file @both.key`, admin('new.key'))).toMatchObject({
+    code: 0,
+    err: '',
+  })
 })
 
 test.each([...archiveReaders, ...fileReaders])('%s adds no key', async (template) => {
@@ -160,15 +162,12 @@ test.each(archiveReaders)('%s reads plaintext with admin/env only if told to', a
   await writeArchive('archive')
   expect(await run(line, admin())).toMatchObject(fails('--backup-key-file ""'))
   // The trailing space makes an empty word.
-  expect(await run(`${line} --backup-key-file `, admin())).toMatchObject(quiet)
+  expect(await run(`${line} --backup-key-file `, admin())).toMatchObject({ code: 0, err: '' })
 })
 
 test.each(fileReaders)('%s reads plaintext with admin/env, and warns once', async (line) => {
   const { code, err } = await run(line.replace('FILE', await writeArchive('archive')), admin())
-  expect([code, err]).toEqual([
-    0,
-    expect.stringMatching(/^.*is not encrypted.*\n(.*any later writes.*\n)?$/),
-  ])
+  expect([code, err]).toEqual([0, expect.stringMatching(/^.*is not encrypted.*\n$/)])
 })
 
 test("the member's settings come before admin/env, and the flag is for the named source", async () => {
