@@ -140,7 +140,14 @@ export {
   recordRunKey,
 } from './records/record-files.js'
 export { RecordReader, type RecordTip } from './records/record-reader.js'
-export { lastRestorable, type Plan, type Point, planPeriod, planRestore } from './restore/plan.js'
+export {
+  lastRestorable,
+  type Plan,
+  type Point,
+  planPeriod,
+  planRestore,
+  trustsStepBack,
+} from './restore/plan.js'
 export { probePlan } from './restore/probe-plan.js'
 export { readEntries } from './restore/read-entries.js'
 export { highestRevisionOf, raisedRevision } from './restore/restore-revision.js'

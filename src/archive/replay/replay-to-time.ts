@@ -18,18 +18,20 @@ const entryBytes = 200
  * ordered, so a later command may be in between. It ends the replay if it creates a revision.
  *
  * @param read returns all segments after the base, each time it is called
+ * @param trustsStepBack whether the time is in the archive only if a step back of the clock was right
  * @throws MetastoreError `time-not-recorded` if the time cannot be resolved
  */
 export async function replayToTime(
   replayer: Replayer,
   read: () => AsyncIterable<ArchiveSegment>,
   timeMs: number,
+  trustsStepBack: boolean,
 ): Promise<void> {
   const isBeyond = ({ stamp }: Command) => (stamp?.timeMs ?? 0) > timeMs
   let held: ArchiveSegment[] = []
   let heldBytes = 0
   for await (const segment of read()) {
-    const { lastIndex, glitchIndex } = scan(segment, timeMs)
+    const { lastIndex, glitchIndex } = scan(segment, timeMs, trustsStepBack)
     if (heldBytes <= maxHeldBytes) held.push(segment)
     if (lastIndex === 0) {
       for (const { data } of segment.entries) heldBytes += entryBytes + data.length
@@ -52,6 +54,7 @@ export async function replayToTime(
 function scan(
   { entries }: ArchiveSegment,
   timeMs: number,
+  trustsStepBack: boolean,
 ): { lastIndex: number; glitchIndex: number } {
   let [lastIndex, glitchIndex] = [0, 0]
   for (const entry of entries) {
@@ -59,7 +62,12 @@ function scan(
     if (command === undefined) continue
     const { timeMs: stampMs = 0, glitch } = command.stamp ?? {}
     if (stampMs === 0 && specOf(command).revision === undefined) continue
-    if (glitch && glitch.afterMs <= timeMs && timeMs < Math.max(stampMs, glitch.untilMs)) {
+    const isUndone = trustsStepBack && glitch?.replacesPrevious
+    if (
+      glitch &&
+      (isUndone || glitch.afterMs <= timeMs) &&
+      timeMs < Math.max(stampMs, glitch.untilMs)
+    ) {
       throw uncertainError(timeMs, glitch.firstRevision - 1)
     }
     if (stampMs > timeMs) continue

@@ -14,6 +14,7 @@ import {
   readCatalogue,
   readEntries,
   skippingUnreadable,
+  trustsStepBack,
 } from '../format/index.js'
 import { ObjectFile, type Target } from '../target/index.js'
 import { rejectFutureTime } from './archive-end.js'
@@ -146,7 +147,7 @@ async function replayFrom(
     }
   }
   const lastRevision = point.kind === 'revision' ? point.revision : undefined
-  if (point.kind === 'time') await replayToTime(replayer, read, point.timeMs)
+  if (point.kind === 'time') await replayToTime(replayer, read, point.timeMs, trustsStepBack(plan))
   else if (state.revision !== lastRevision) {
     for await (const segment of read()) {
       await replayer.apply(segment, { lastRevision })

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors/errors.js'
 import { specOf } from '../../store/mvcc/index.js'
-import { readEntries, snapshotDateMs } from '../format/index.js'
+import { readEntries, snapshotDateMs, trustsStepBack } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import type { Replayed } from './replay.js'
 import { commandOf } from './replayer.js'
@@ -11,8 +11,21 @@ interface LeftOut {
   leaseGrants: number
 }
 
-/** Returns warnings if the users, roles or leases of a replayed state may differ from those at its point. */
+const stepBackWarning =
+  'the archive begins after the chosen time, and the clock stepped back to before it later: if that step was wrong, the restored state has later writes'
+
+/** Returns warnings if a replayed state may differ from the one at its point. */
 export async function describeUncertainty(
+  target: Target,
+  replayed: Replayed,
+  signal?: AbortSignal,
+): Promise<string[]> {
+  const undated = await describeUndated(target, replayed, signal)
+  return trustsStepBack(replayed.plan) ? [stepBackWarning, ...undated] : undated
+}
+
+/** Warns if the users, roles or leases may differ. */
+async function describeUndated(
   target: Target,
   replayed: Replayed,
   signal?: AbortSignal,

@@ -97,6 +97,28 @@ test('going back finds a timeline that began while the clock was ahead', async (
   await site.expectRecords('first', 'last')
 })
 
+test.for([
+  { end: 'is corrected', errorMs: 0, outcome: /^rejected: .*jumped around then/ },
+  { end: 'stays behind', errorMs: -48 * hourMs, outcome: /^warned: .*has later writes/ },
+])(
+  'a time before the archive is not restored in silence if a clock steps back and $end',
+  async ({ errorMs, outcome }) => {
+    const site = await ClockSite.boot(0)
+    await site.write('first')
+    site.errorMs = -48 * hourMs
+    await site.write('misdated')
+    site.errorMs = errorMs
+    await site.write('last')
+    await site.cluster.stop('a')
+    const to = { kind: 'time', timeMs: startDateMs - hourMs } as const
+    const printed = await site.cluster.complete(site.begin('a', { to })).then(
+      ({ result }) => `warned: ${result.warnings}`,
+      ({ message }) => `rejected: ${message}`,
+    )
+    expect(printed).toMatch(outcome)
+  },
+)
+
 test('going back with a right clock gives no warning', async () => {
   const site = await ClockSite.boot(0)
   await site.append('first')

@@ -114,6 +114,15 @@ function witnessesOf(timeline: Timeline, timeMs: number): Position[] {
   return datedPositions(timeline).filter((each) => each.timeMs <= timeMs)
 }
 
+/** Whether the plan's time precedes the archive, unless a step back of the clock was a correction. */
+export function trustsStepBack({ timeline, point, bases }: Plan): boolean {
+  if (point.kind !== 'time') return false
+  const witnesses = witnessesOf(timeline, point.timeMs)
+  return [...bases.map(({ position }) => position), ...datedPositions(timeline)].some(
+    ({ index, timeMs }) => timeMs > point.timeMs && witnesses.some((each) => each.index > index),
+  )
+}
+
 /** Plans the replay of a whole period, from its oldest base. */
 export function planPeriod(timeline: Timeline, period: Period): Plan {
   return { timeline, point: { kind: 'latest' }, bases: period.bases, through: period.last }
