@@ -94,7 +94,7 @@ export function errorOfCancel(
   }
   return new MetastoreError(
     'compacted',
-    `the watch on ${quote(key?.toString() ?? '')} needs history that has been compacted up to revision ${compactRevision}: ` +
+    `the watch on ${quote(key?.toString() ?? '')} needs history that has been compacted up to revision ${compactRevision}, or that a recovery has lost: ` +
       'read the keys again and watch from the current revision',
   )
 }

@@ -45,4 +45,10 @@ export const backupRegressions = [
     seed: 41000286,
     steps: '5 backup wal topics: race, start abde, backup-old, damage a',
   },
+  {
+    fault: 'a partition resumes from the oldest of the timelines that no parent link names',
+    seed: 42000135,
+    steps:
+      '3 backup auto topics: force c, wait, backup-read-only, kill abc, recover a to, backup-up, lose-idle',
+  },
 ]

@@ -2,6 +2,7 @@
 
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { parseSkipped } from '../../../base/errors/skipped-revisions.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
 import { printedCommand } from '../../output/printed-command.js'
 
@@ -13,9 +14,9 @@ interface Wanted {
   readonly endpoints: string | undefined
 }
 
-/** Rethrows the error, with the advice if its code is `compacted`. */
+/** Rethrows the error, with the advice if its code is `compacted`. A backup has a skipped revision only from a history that was given up. */
 export function suggestBackup(error: unknown, wanted: Wanted): never {
-  if (!hasCode(error, 'compacted')) throw error
+  if (!hasCode(error, 'compacted') || parseSkipped(error.message)) throw error
   const message = [`${error.message}.`, ...stepsFor(wanted)].join('\n')
   throw new MetastoreError(error.code, message, { cause: error })
 }

@@ -145,7 +145,7 @@ function summaryOf({ spans }: RecordsPlan, saved: RecordsSummary): RecordsSummar
 
 /**
  * A timeline, followed by those that its cluster was recovered or restored from.
- * @param ancestors name those timelines, oldest first, in case the archive has lost one between them
+ * @param ancestors name those timelines, in case the archive lacks a link between them
  */
 export function savedHistoriesOf(
   { timelines }: Catalogue,
@@ -157,7 +157,8 @@ export function savedHistoriesOf(
   const line = new Set([latest])
   // The iteration also visits what it adds.
   for (const { lineage } of line) for (const each of named(lineage?.parent)) line.add(each)
-  for (const each of [...ancestors].reverse().flatMap(named)) line.add(each)
+  const earlier = new Set(ancestors.flatMap(named))
+  for (const each of [...timelines].reverse()) if (earlier.has(each)) line.add(each)
   return [...line].map((timeline) => ({
     timeline: unforkedId(timeline),
     snapshots: timeline.periods

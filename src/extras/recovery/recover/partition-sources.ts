@@ -43,9 +43,9 @@ export async function readSetAsideDisks(
   return disks
 }
 
-/** Timeline IDs, oldest first. */
+/** Timeline IDs. */
 export interface Descent {
-  /** Those that this cluster can have written. */
+  /** Those that this cluster can have written, oldest first. */
   readonly origins: readonly string[]
   /** Those that its recoveries began with. */
   readonly ancestors: readonly string[]

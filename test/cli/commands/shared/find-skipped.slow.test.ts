@@ -47,6 +47,12 @@ test.each([6, first - 1])(
   },
 )
 
+test.each(['undo 7', 'rollback k --to 7 --yes'])('%s does not point to a backup', async (line) => {
+  const { err } = await run(line)
+  expect(err).toContain('a recovery skipped revision 7')
+  expect(err).not.toContain('export')
+})
+
 test('compact does not count skipped revisions as kept', async () => {
   expect((await run('compact 3 --dry-run')).out).toContain('keeping 6 later revisions')
   for (const revision of [4e9, 2e12]) await raise(revision)
