@@ -39,8 +39,8 @@ export class RecordRuns {
   #changed = new Set<bigint>()
   /** The time of the keys when each partition's end was last confirmed. */
   readonly #confirmedMs = new Map<bigint, number>()
-  /** The partitions that the next segment confirms. */
-  readonly #confirming = new Set<bigint>()
+  /** The partitions that the next segment confirms, and the date of each. */
+  readonly #confirming = new Map<bigint, number>()
   #stampMs: number
   #run: RecordRunId | undefined
   #segments = 0
@@ -105,15 +105,17 @@ export class RecordRuns {
     return Math.abs(keysMs - confirmedMs) >= confirmationPauseMs(this.cursors.size)
   }
 
-  /** Records that the partitions have no further records, which tells a quiet one from a stale one. */
-  async confirm(groupIds: Iterable<bigint>, keysMs: number): Promise<void> {
-    const all = [...groupIds]
+  /**
+   * Records that the partitions had no further records, which tells a quiet one from a stale one.
+   * @param seenMs by group ID, the date at which its end was read
+   */
+  async confirm(seenMs: ReadonlyMap<bigint, number>, keysMs: number): Promise<void> {
     // All at once, so that they stay in step and share one segment.
-    if (!all.some((id) => this.needsConfirmation(id, keysMs))) return
+    if (![...seenMs.keys()].some((id) => this.needsConfirmation(id, keysMs))) return
     await this.#openRun()
-    for (const id of all) {
+    for (const [id, dateMs] of seenMs) {
       this.#confirmedMs.set(id, keysMs)
-      this.#confirming.add(id)
+      this.#confirming.set(id, Math.floor(dateMs))
     }
   }
 
@@ -125,9 +127,8 @@ export class RecordRuns {
     // If the last segment is lost, its cursors here show which offsets it held.
     for (const id of this.#changed) if (!changed.has(id)) this.#repeatCursor(id)
     this.#changed = changed
-    // Unlike the stamp, this follows a clock that was corrected.
-    const dateMs = Math.floor(this.#options.dateMs())
-    for (const id of this.#confirming) {
+    // Unlike the stamp, these dates follow a clock that was corrected.
+    for (const [id, dateMs] of this.#confirming) {
       const cursor = this.cursors.get(id)
       if (cursor?.last) this.cursors.set(id, { ...cursor, last: { ...cursor.last, dateMs } })
       this.#repeatCursor(id)

@@ -262,7 +262,7 @@ export class RecordWriter {
 
   /** Gives every changed partition a page in turn, so that a long backlog delays no other. Returns those that are complete. */
   async #archive(feed: RecordFeed, runs: RecordRuns): Promise<GroupIds> {
-    const { clock, intervalMs, origin } = this.#options
+    const { clock, dateMs, intervalMs, origin } = this.#options
     await this.#options.readClocks?.()
     const [startMs, keysMs] = [clock.nowMs(), this.#options.keysMs()]
     this.#roundMs = startMs
@@ -271,13 +271,15 @@ export class RecordWriter {
     const ids = new Set(all.map(({ groupId }) => groupId))
     runs.keepOnly(ids)
     const online = all.filter(({ isOffline }) => !isOffline)
+    // Records keep arriving during a slow upload, so each end counts as of when it was read.
+    const seenMs = new Map(online.map(({ groupId }) => [groupId, dateMs()]))
+    const firstOffsets = new Map<bigint, number>()
     const changed = new Set(await feed.findChanged(this.#ends(online), this.#closing))
     const due = online.filter((each) => changed.has(each.groupId) || !this.#continues(each))
     const queue = due.map((each) => ({
       ...each,
       pages: feed.pages(each.groupId, runs.resumeAt(each.groupId), this.#closing),
     }))
-    const saved = new Set(online.map(({ groupId }) => groupId))
     const endMs = clock.nowMs() + intervalMs
     for (let turns = 0; queue.length > 0 && origin(); turns += parallelReads) {
       if (turns >= due.length && clock.nowMs() >= endMs) break
@@ -289,10 +291,16 @@ export class RecordWriter {
             error,
           })
         })
-        return { each, page: next?.value }
+        const page = next?.value
+        // The feed reads the end for its first page, and again if retention moves the start.
+        if (page && page.firstOffset !== firstOffsets.get(each.groupId)) {
+          firstOffsets.set(each.groupId, page.firstOffset)
+          seenMs.set(each.groupId, dateMs())
+        }
+        return { each, page }
       })
       for (const { each, page } of await Promise.all(reading)) {
-        if (page === undefined) saved.delete(each.groupId)
+        if (page === undefined) seenMs.delete(each.groupId)
         else
           this.#noteGap(
             each,
@@ -302,8 +310,9 @@ export class RecordWriter {
       }
       if (runs.pendingBytes >= segmentBytes) await runs.flush()
     }
-    for (const { groupId } of queue) saved.delete(groupId)
-    await runs.confirm(saved, keysMs)
+    for (const { groupId } of queue) seenMs.delete(groupId)
+    const saved = new Set(seenMs.keys())
+    await runs.confirm(seenMs, keysMs)
     await runs.flush()
     this.#known = ids
     if (runs.lastKey !== lastKey) this.#unmergedMs ??= runs.open?.startMs

@@ -46,6 +46,28 @@ test('only the topic with a partition that could not be read is named', async ()
   expect(await warningsOfRestore(site)).toMatch(/in between: orders \(by 2\d s\)$/)
 })
 
+test('a slow upload does not vouch for the records that arrive during it', async () => {
+  const site = await open()
+  const { bucket } = site.cluster
+  const bulk = { name: 'bulk', partitions: 1, replicationFactor: 1 }
+  await site.call('create', wire.CreateTopicRequest.create(bulk))
+  await site.append('first')
+  await site.cluster.advance(10_000)
+  bucket.rejects = (_, name) => name.includes('records')
+  const request = wire.AppendRequest.create({ topic: 'bulk', records: [Buffer.alloc(1_000_000)] })
+  for (let count = 0; count < 10; count++) await site.call('append', request)
+  // The first segment of the backlog is slow, and the second is the last that fits.
+  let segments = 0
+  bucket.uploadMs = (name) => (/-records-.*\.seg$/.test(name) && ++segments === 1 ? 20_000 : 0)
+  bucket.rejects = (_, name) => name.includes('records') && segments >= 2
+  while (segments === 0) await site.cluster.advance(100)
+  await site.append('lost')
+  await writeKeys(site, 22)
+  const warnings = await warningsOfRestore(site)
+  await site.expectRecords('first')
+  expect(warnings).toMatch(/older than the keys.*orders \(by 2\d s\)/)
+})
+
 test('a topic that has caught up is not named', async () => {
   const site = await open()
   site.cluster.bucket.rejects = (_, name) => name.includes('records')

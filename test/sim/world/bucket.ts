@@ -44,6 +44,8 @@ export class SimulatedBucket {
   conditions = reliableBucket
   /** How much longer a snapshot takes to upload than other objects. */
   snapshotUploadMs = 0
+  /** How long an upload is delayed. */
+  uploadMs: (name: string) => number = (name) => (name.endsWith('.db') ? this.snapshotUploadMs : 0)
   /** Whether all of a machine's requests fail. */
   isUnreachable: (machine: string) => boolean = () => false
   /** Whether a change is rejected, as an upload is if the bucket is full. */
@@ -102,8 +104,9 @@ export class SimulatedBucket {
       put: (...args) => {
         this.onChangeRequest(machine, 'put', args[0])
         if (this.rejects('put', args[0])) return rejected()
-        if (this.snapshotUploadMs === 0 || !args[0].endsWith('.db')) return target.put(...args)
-        return pause(process, this.snapshotUploadMs).then(() => target.put(...args))
+        const delayMs = this.uploadMs(args[0])
+        if (delayMs === 0) return target.put(...args)
+        return pause(process, delayMs).then(() => target.put(...args))
       },
       delete: (...args) => {
         this.onChangeRequest(machine, 'delete', args[0])
