@@ -30,6 +30,8 @@ export class RecordOracle {
   forkMs = Infinity
   /** When the operator last added a new machine. */
   grownMs = -Infinity
+  /** How often the operator has accepted the loss of a partition. */
+  acceptedLosses = 0
   readonly #disks = new Map<string, Holdings>()
   readonly #images = new Map<string, Holdings>()
   readonly #everHeld = new Map<string, Set<string>>()
@@ -89,6 +91,7 @@ export class RecordOracle {
       for (const { partition, impaired } of topic.partitions) {
         if (!impaired.some(({ condition }) => condition === 'lost')) continue
         this.site.note(`  accept-loss ${topic.name}/${partition}`)
+        this.acceptedLosses++
         await this.#call(name, 'acceptLoss', { name: topic.name, partition }, 20_000)
         this.#accepted.add(`${topic.name}/${partition}`)
       }
@@ -354,7 +357,15 @@ export class RecordOracle {
           recovery && own.get(record).atMs < beganMs && beganMs <= this.grownMs,
       )
     for (const name of names) {
-      const dropped = this.#heldBy(name).filter((record) => isDue(record) && !isReplaced(record))
+      const held = this.#heldBy(name)
+      // Copies are not merged, so a backup that has lost only its first records can beat an old disk.
+      const isUnmerged = (record: string) =>
+        this.site.backup.losses > 0 &&
+        own.get(record).offset < Math.min(...served.values()) &&
+        [...served.keys()].some((each) => own.get(each)?.era !== era && !held.includes(each))
+      const dropped = held.filter(
+        (record) => isDue(record) && !isReplaced(record) && !isUnmerged(record),
+      )
       if (dropped.length > 0)
         this.report(11, 'a member drops its records unasked', `${name} had ${dropped} of ${place}`)
     }

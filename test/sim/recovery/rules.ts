@@ -204,9 +204,14 @@ function findsMoment(
   const chosen = ledger.momentOf(request.to)
   if (!chosen || !hasCode(error, 'time-not-recorded')) return
   // An archive begins with a snapshot, and faults and retention can remove the earlier ones.
-  const isCovered = backup.names.some(
-    (name) => name.endsWith('.base') && cluster.bucket.storedMs.get(name) < chosen.atMs,
-  )
+  // Retention spares earlier timelines, whose snapshots then say nothing about this moment.
+  const sinceMs = backup.hadRetention
+    ? (ledger.eras.findLast(({ beganMs }) => beganMs <= chosen.atMs)?.beganMs ?? 0)
+    : 0
+  const isCovered = backup.names.some((name) => {
+    const storedMs = cluster.bucket.storedMs.get(name)
+    return name.endsWith('.base') && sinceMs <= storedMs && storedMs < chosen.atMs
+  })
   if (isCovered && backup.losses === 0 && !backup.hadGap)
     report('a moment that the backup covers is rejected', error.message)
 }

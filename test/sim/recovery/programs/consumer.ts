@@ -76,6 +76,8 @@ class Worker {
   }
 
   async supervise(): Promise<void> {
+    // Each accepted loss is a rewind of its own.
+    let excused = 0
     let rewoundAt: number | undefined
     for (let skipsGap = false; ; await pause(this.connected.process, restartMs)) {
       const { code, message } = await this.run(this.hasOnGap || skipsGap).catch((error) => error)
@@ -85,7 +87,8 @@ class Worker {
       // Unread records that are gone stop every start, until the operator follows the message.
       skipsGap = message.includes('no longer has offsets')
       if (code !== 'offset-out-of-range' || skipsGap) continue
-      if (rewoundAt === this.reconnects) this.report('a consumer fails again', message)
+      if (rewoundAt === this.reconnects && ++excused > this.stage.oracle.records.acceptedLosses)
+        this.report('a consumer fails again', message)
       rewoundAt = this.reconnects
     }
   }
