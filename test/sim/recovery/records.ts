@@ -357,13 +357,12 @@ export class RecordOracle {
           recovery && own.get(record).atMs < beganMs && beganMs <= this.grownMs,
       )
     for (const name of names) {
-      const held = this.#heldBy(name)
       // Copies are not merged, so a backup that has lost only its first records can beat an old disk.
       const isUnmerged = (record: string) =>
         this.site.backup.losses > 0 &&
         own.get(record).offset < Math.min(...served.values()) &&
-        [...served.keys()].some((each) => own.get(each)?.era !== era && !held.includes(each))
-      const dropped = held.filter(
+        [...served.keys()].some((each) => own.get(each)?.era !== era)
+      const dropped = this.#heldBy(name).filter(
         (record) => isDue(record) && !isReplaced(record) && !isUnmerged(record),
       )
       if (dropped.length > 0)
