@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { type RecoveryRequest, recover } from '../../../src/extras/recovery/recover/recover.js'
-import { put } from '../scenarios/requests.js'
+import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
 import { backupFlags, Site, settleMs } from './site.js'
@@ -85,4 +85,23 @@ test('recover and an automatic restore choose the same timeline of a shared back
   cluster.wipeDisk('z')
   expect(await recoverAlone(cluster, 'z')).toMatchObject({ action: 'seed', source: 'backup' })
   expect(await ownerAfterStart()).toBe('z')
+})
+
+test('a member that started empty at a new address is told how to restore its former cluster', async () => {
+  const cluster = await SimulatedCluster.start({ names: ['a'], flags: backupFlags })
+  await put(cluster, 'a', 'key', 'old')
+  await cluster.advance(settleMs)
+  cluster.kill('a')
+  const flags = aloneFlags('moved').filter((flag) => flag !== '--restore-if-empty')
+  cluster.machine('moved').start(flags)
+  await cluster.converged(['moved'])
+  await put(cluster, 'moved', 'key', 'new')
+  await cluster.advance(settleMs)
+  await cluster.stop('moved')
+  const { givesUp } = await recoverAlone(cluster, 'moved', { from: 'backup', isDryRun: true })
+  const [, timeline] = /--from backup --timeline (\S+)$/m.exec(givesUp.join('\n'))
+  await recoverAlone(cluster, 'moved', { from: 'backup', timeline })
+  cluster.machine('moved').start(flags)
+  await cluster.converged(['moved'])
+  expect(await read(cluster, 'moved', 'key')).toBe('old')
 })

@@ -51,4 +51,9 @@ export const backupRegressions = [
     steps:
       '3 backup auto topics: force c, wait, backup-read-only, kill abc, recover a to, backup-up, lose-idle',
   },
+  {
+    fault: "a plan passes over the backup's current timeline in silence",
+    seed: 43001302,
+    steps: '1 backup clocks: wipe a, move a, start a, prepare a backup',
+  },
 ]

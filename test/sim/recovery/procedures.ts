@@ -30,7 +30,10 @@ async function shrink({ site, oracle, operator }: Stage, name: string): Promise<
   if (!other || oracle.groups.length !== 1) return
   // A running member hands over its partitions first.
   const records = (await isWhole({ site, oracle })) ? await oracle.replicatedRecords(1) : []
-  if (!(await operator.remove(name, other))) return
+  if (!(await operator.remove(name, other))) {
+    oracle.ledger.disks.get(name).mayBeRemoved = true
+    return
+  }
   oracle.wipe(name)
   oracle.ledger.disks.delete(name)
   site.retire(name)

@@ -112,12 +112,15 @@ function servesUnlessReplaced({ site, ledger, groups }: Evidence, suspect: Repor
   if (groups.length > 0 || ledger.recoveringMs >= lastWriteMs) return
   // Empty members that began a cluster of their own may be stopped by those with data.
   if (ledger.eras.length > 1 && !latest.recovery && !latest.procedure) return
-  const intact = [...ledger.disks].filter(([name, { era, isOld, prepared, id, voters }]) => {
-    const { process, failure, disk } = site.machine(name)
-    const isSound = !isOld && !prepared && !site.hasMoved(name) && disk.capacityBytes === Infinity
-    const isStarted = process || (failure && !/ENOSPC|space/.test(failure.message))
-    return isSound && isStarted && era === latest && voters?.includes(id)
-  })
+  const intact = [...ledger.disks].filter(
+    ([name, { era, isOld, prepared, id, voters, mayBeRemoved }]) => {
+      const { process, failure, disk } = site.machine(name)
+      const isSound = !isOld && !prepared && !site.hasMoved(name) && disk.capacityBytes === Infinity
+      const isStarted = process || (failure && !/ENOSPC|space/.test(failure.message))
+      if (mayBeRemoved && failure) return false
+      return isSound && isStarted && era === latest && voters?.includes(id)
+    },
+  )
   for (const [name] of intact) {
     const side = intact.map(([each]) => each).filter((each) => site.reaches(name, each))
     if (2 * side.length > site.names.length)

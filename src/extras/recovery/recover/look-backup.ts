@@ -89,7 +89,9 @@ export async function lookAtBackup(
     const memberIds = found.members.map(({ id }) => id)
     const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
     const abandoned = await findAbandonment(target, timeline, signal)
-    return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
+    const latest = latestTimelines(catalogue).map(({ id }) => id)
+    const passedOver = latest.includes(timeline.id) ? [] : latest
+    return { ...found, kind: 'data', abandoned, history, timeline: timeline.id, passedOver }
   } catch (error) {
     signal?.throwIfAborted()
     if (hasCode(error, 'backup-key')) return { ...found, kind: 'locked', problem: error.message }

@@ -497,6 +497,12 @@ function seedFrom(facts: RecoveryFacts, chosen: Copy, reason: string): RecoveryP
   }
   if (hasNewerSnapshot(facts, chosen)) givesUp.push('the later writes in the newest snapshot')
   if (backup && 'problem' in backup) givesUp.push('any later writes in the backup')
+  // A member that started empty at a new address looks like a stranger to its own former cluster.
+  for (const id of backup?.passedOver ?? []) {
+    givesUp.push(
+      `timeline ${id} of the backup, which is another cluster's. To restore that instead, pass --from backup --timeline ${id}`,
+    )
+  }
   givesUp.push(...movedLosses(backup?.abandoned))
   givesUp.push(...seedLosses(facts, chosen.history))
   givesUp.push(...claimLosses(facts))
