@@ -14,8 +14,6 @@ import { maxAbsenceMs, nextRecord, restorableTimeline, type Sighting } from './c
 const maxPauseMs = 15_000
 /** How long a recovery that has contested the record may take to leave its offer. */
 const contestMs = 10 * 60_000
-/** A prepared recovery can wait for days, or never start. */
-const offersCheckMs = 60_000
 
 /** Keeps the record of the current timeline for one timeline's writer, in one archive. */
 export class CurrentKeeper {
@@ -28,8 +26,8 @@ export class CurrentKeeper {
   #lookedMs = 0
   #heldSinceMs = Number.POSITIVE_INFINITY
   #contestedMs = Number.NEGATIVE_INFINITY
-  /** When to read the offers again. Never, unless there were any. */
-  #offersDueMs = 0
+  /** A prepared recovery can start at any time, so each look reads the offers until there are none. */
+  #mayHaveOffers = true
   #isUnchallenged = false
 
   /** @param confirm is called at any sign of another cluster, and rejects if that has replaced the caller's */
@@ -67,9 +65,9 @@ export class CurrentKeeper {
     const hasPaused = atMs - this.#lookedMs > maxPauseMs
     this.#looked = record
     this.#lookedMs = atMs
-    if (!isHeld || hasPaused || atMs - this.#contestedMs < contestMs) this.#offersDueMs = 0
+    if (!isHeld || hasPaused || atMs - this.#contestedMs < contestMs) this.#mayHaveOffers = true
     if (!isHeld) await this.#confirm?.()
-    this.#isUnchallenged = isHeld && (await this.#findsNoSeed(atMs, signal))
+    this.#isUnchallenged = isHeld && (await this.#findsNoSeed(signal))
     if (isHeld && record.isContested) return true
     if (isHeld) this.#saw(record, last?.timelines ?? [])
     return record === undefined || last === undefined || record.timeline !== last.record.timeline
@@ -97,11 +95,11 @@ export class CurrentKeeper {
   }
 
   /** A seed dates its fork as it starts, and publishes that before it removes its offer. False if in doubt. */
-  async #findsNoSeed(atMs: number, signal: AbortSignal | undefined): Promise<boolean> {
-    if (atMs < this.#offersDueMs) return this.#offersDueMs === Number.POSITIVE_INFINITY
+  async #findsNoSeed(signal: AbortSignal | undefined): Promise<boolean> {
+    if (!this.#mayHaveOffers) return true
     const offers = await readOffers(this.#target, signal).catch(() => undefined)
     await this.#confirm?.()
-    this.#offersDueMs = offers?.length === 0 ? Number.POSITIVE_INFINITY : atMs + offersCheckMs
+    this.#mayHaveOffers = offers?.length !== 0
     return offers?.every(({ seed }) => !seed?.isStarting) === true
   }
 }

@@ -56,4 +56,9 @@ export const backupRegressions = [
     seed: 43001302,
     steps: '1 backup clocks: wipe a, move a, start a, prepare a backup',
   },
+  {
+    fault: "a joining member's offer leaves production open to a drill for a minute",
+    seed: 44000176,
+    steps: '3 backup auto users programs: keep-access a cluster, drill-on-copy 12',
+  },
 ]
