@@ -163,7 +163,7 @@ const portable = [
   'src/domain/keys/consumer-lag.ts',
   'src/domain/keys/search-ranges.ts',
   'src/domain/keys/paging.ts',
-  ...listFiles('src/domain/instances', () => true),
+  ...listFiles('src/client/rollout/state', () => true),
   'src/domain/keys/secrets.ts',
   'src/domain/keys/consumer-offsets.ts',
   'src/domain/keys/client-keys.ts',

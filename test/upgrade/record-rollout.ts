@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cacheFileAt, SnapshotCache } from '../../src/client/config/snapshot-cache.js'
-import { encodeRecord } from '../../src/domain/instances/rollout-record.js'
+import { encodeRecord } from '../../src/client/rollout/state/rollout-record.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { packFixture } from './fixture.js'
 import { cached, record } from './rollout-contents.js'

@@ -1,5 +1,5 @@
 // What the fixture `rollout` holds.
-import type { RolloutRecord } from '../../src/domain/instances/rollout-record.js'
+import type { RolloutRecord } from '../../src/client/rollout/state/rollout-record.js'
 
 const state = (revision: number) => ({ revision, marks: [{ keys: 1, modRevision: revision }] })
 

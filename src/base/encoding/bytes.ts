@@ -79,3 +79,8 @@ export function keyAfter(key: Uint8Array): Buffer {
   next.set(key)
   return next
 }
+
+/** The keys that start with a text. */
+export function rangeOf(prefix: string): ReturnType<typeof prefixRange> {
+  return prefixRange(toByteString(Buffer.from(prefix)))
+}

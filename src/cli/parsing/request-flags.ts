@@ -1,6 +1,6 @@
 // Reads the operands and flags that select keys and revisions. Invalid ones are `configuration-invalid`.
 
-import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { rangeOf } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { requireReason } from '../../base/reason.js'
@@ -28,10 +28,6 @@ export function selectionOf({
 /** For a key that was probably meant as a prefix. */
 export function prefixAdvice(key: string): string {
   return `${quote(key)} was read as one key; add --prefix for the keys that start with it`
-}
-
-export function rangeOf(prefix: string): Required<Selection> {
-  return prefixRange(toByteString(Buffer.from(prefix)))
 }
 
 /** Returns a flag's number, or 0 if it is absent. */

@@ -12,6 +12,8 @@ import { hasCode } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { StoreCalls } from '../concurrency/index.js'
 import { isOutage, keepReloading } from '../live/reloads.js'
+import type { Objection } from '../rollout/report-tracker.js'
+import type { Reporter } from '../rollout/reporter.js'
 import { UnreadableValueError } from '../values.js'
 import { hasLostHistory, type ReadAt } from './lost-history.js'
 import {
@@ -23,8 +25,6 @@ import {
 } from './prefix-snapshot.js'
 import { PrefixesSession } from './prefixes-session.js'
 import { ProvisionalCache } from './provisional-cache.js'
-import type { Objection } from './report-tracker.js'
-import type { Reporter } from './reporter.js'
 import { type CacheStorage, cacheFileAt, SnapshotCache } from './snapshot-cache.js'
 
 /** How long the first load may take before the cache is used. */

@@ -1,7 +1,7 @@
 import { parseSkipped } from '../../base/errors/skipped-revisions.js'
-import { markOf, parseReport } from '../../domain/instances/instance-report.js'
-import { withRewritesChecked } from '../../domain/instances/rejections.js'
-import type { ReadPast } from '../../domain/instances/settings-changes.js'
+import { markOf, parseReport } from '../../client/rollout/state/instance-report.js'
+import { withRewritesChecked } from '../../client/rollout/state/rejections.js'
+import type { ReadPast } from '../../client/rollout/state/settings-changes.js'
 import {
   checkScopeCount,
   type Followed,
@@ -11,7 +11,7 @@ import {
   type Scope,
   type SettingEntry,
   Surveyor,
-} from '../../domain/instances/survey.js'
+} from '../../client/rollout/state/survey.js'
 import { isRecordKey } from '../../domain/keys/client-keys.js'
 import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { recordName, rolloutFolder } from '../../../src/domain/instances/rollout-keys.js'
+import { recordName, rolloutFolder } from '../../../src/client/rollout/state/rollout-keys.js'
 import { belongsToClient, isHiddenRecord } from '../../../src/domain/keys/client-keys.js'
 
 const digest = '0123456789abcdef'

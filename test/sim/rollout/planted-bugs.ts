@@ -1,8 +1,8 @@
 import { vi } from 'vitest'
-import { Rolling } from '../../../src/cli/commands/run/rolling.js'
-import * as blaming from '../../../src/domain/instances/blame.js'
-import * as states from '../../../src/domain/instances/instance-state.js'
-import * as machine from '../../../src/domain/instances/rollout-machine.js'
+import { Rolling } from '../../../src/client/rollout/rolling.js'
+import * as blaming from '../../../src/client/rollout/state/blame.js'
+import * as states from '../../../src/client/rollout/state/instance-state.js'
+import * as machine from '../../../src/client/rollout/state/rollout-machine.js'
 import type { ExplorerBug } from '../run/exploration.js'
 
 /** At least one for each rule. They replace a module's function, which only Vitest can do. */

@@ -1,11 +1,10 @@
 // Converts between `--read` and `--write` prefixes and etcd's permissions.
 
-import { prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import { prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { dataField } from '../../output/key-output.js'
-import { rangeOf } from '../../parsing/request-flags.js'
 import { topicAdvice, topicOf } from './topic-access.js'
 
 interface AccessFlags {

@@ -1,12 +1,12 @@
 // Selects the keys of `diff` and `rollback`: a prefix, or with `--exact` one key.
 
 import { existsSync } from 'node:fs'
+import { rangeOf } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import type { KeyDiff } from '../../../wire/index.js'
 import { counted } from '../../output/printing.js'
-import { rangeOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 
 type ScopedCommand = Subcommand<'diff' | 'rollback'>

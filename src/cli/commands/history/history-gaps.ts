@@ -1,11 +1,11 @@
 // Explains why the result of `metastore history` may lack what the user asked for.
 
-import { keyAfter } from '../../../base/encoding/bytes.js'
+import { keyAfter, rangeOf } from '../../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
-import { prefixAdvice, rangeOf } from '../../parsing/request-flags.js'
+import { prefixAdvice } from '../../parsing/request-flags.js'
 import { findSkipped } from '../shared/find-skipped.js'
 
 export interface Listing {

@@ -3,15 +3,15 @@
 
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import { readPages } from '../../../client/index.js'
-import { type Diagnosis, diagnose } from '../../../domain/instances/diagnosis.js'
-import type { Rejected } from '../../../domain/instances/rejections.js'
-import type { PastEntry, ReadPast } from '../../../domain/instances/settings-changes.js'
+import { type InstancesStore, rangeOfScope } from '../../../client/rollout/follow-instances.js'
+import { type Diagnosis, diagnose } from '../../../client/rollout/state/diagnosis.js'
+import type { Rejected } from '../../../client/rollout/state/rejections.js'
+import type { PastEntry, ReadPast } from '../../../client/rollout/state/settings-changes.js'
 import { UndoError, type UndoPlan } from '../../../transfer/index.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
 import { findSkipped } from '../shared/find-skipped.js'
 import { entryOf } from '../shared/stored-entries.js'
-import { type InstancesStore, rangeOfScope } from './follow-instances.js'
 
 export interface UndoCommand {
   /** A command line for a shell. */

@@ -1,9 +1,9 @@
 // Formats the result of `metastore instances`. All text in a report is untrusted.
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
-import type { ChangeSummary } from '../../../domain/instances/diagnosis.js'
-import { loneInstances, loneWarning } from '../../../domain/instances/fleets.js'
-import type { Instance, InstanceSurvey } from '../../../domain/instances/survey.js'
+import type { ChangeSummary } from '../../../client/rollout/state/diagnosis.js'
+import { loneInstances, loneWarning } from '../../../client/rollout/state/fleets.js'
+import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
 import { printedCommand } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
 import type { Finding } from './find-undo.js'

@@ -1,8 +1,8 @@
 import { messageOf } from '../../../base/errors/errors.js'
+import type { InstancesStore } from '../../../client/rollout/follow-instances.js'
 import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
 import { transferStoreOf } from '../shared/stored-entries.js'
 import type { Finding, UndoCommand } from './find-undo.js'
-import type { InstancesStore } from './follow-instances.js'
 
 export interface Undone {
   /** The new revision, by the revision that it has undone. */

@@ -1,3 +1,4 @@
+import { rangeOf } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
@@ -10,7 +11,6 @@ import {
   countOf,
   pointOf,
   prefixAdvice,
-  rangeOf,
   reasonOf,
   revisionOf,
   selectionOf,

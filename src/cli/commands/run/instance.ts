@@ -1,12 +1,15 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
-import type { Objection } from '../../../client/config/report-tracker.js'
-import { type Identity, objectionOf } from '../../../client/config/reporter.js'
-import { Rollout } from '../../../client/config/rollout.js'
 import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
+import { loneFleetCheck } from '../../../client/rollout/lone-fleet.js'
+import { type Probe, readinessOf } from '../../../client/rollout/readiness.js'
+import type { Objection } from '../../../client/rollout/report-tracker.js'
+import { type Identity, objectionOf } from '../../../client/rollout/reporter.js'
+import { Rolling } from '../../../client/rollout/rolling.js'
+import { Rollout } from '../../../client/rollout/rollout.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import {
@@ -28,11 +31,14 @@ import {
   layersOf,
   VariableError,
 } from './environment.js'
-import { loneFleetCheck } from './lone-fleet.js'
-import { type Probe, readinessOf } from './readiness.js'
-import { Rolling } from './rolling.js'
 import { SchemaError } from './settings-schema.js'
-import { type Environment, type OnChange, type Program, Supervisor } from './supervisor.js'
+import {
+  changedNames,
+  type Environment,
+  type OnChange,
+  type Program,
+  Supervisor,
+} from './supervisor.js'
 
 const defaultKillTimeoutMs = 10_000
 
@@ -60,7 +66,7 @@ export interface InstanceHost {
   readonly identity: Identity
   readonly cache?: CacheStorage | undefined
   readonly spawn: (environment: Environment) => Program
-  readonly probe?: Probe | undefined
+  readonly probe?: Probe<Environment> | undefined
   readonly stderr: CommandProcess['stderr']
 }
 
@@ -106,11 +112,12 @@ export class Instance {
         : undefined
     const rolling =
       rollout &&
-      new Rolling({
+      new Rolling<Environment>({
         clock,
         identity,
         rollout,
         report,
+        isSame: (a, b) => changedNames(a, b).length === 0,
         sourceOf,
         fallbackOf,
         keep: (snapshot, earlier) => live?.keepBoth(snapshot, earlier),

@@ -2,8 +2,9 @@ import { constants } from 'node:os'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
-import { newIdentity } from '../../../client/config/reporter.js'
 import { cacheFileAt } from '../../../client/config/snapshot-cache.js'
+import type { Probe } from '../../../client/rollout/readiness.js'
+import { newIdentity } from '../../../client/rollout/reporter.js'
 import { emptyPrefixWarning } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
@@ -14,9 +15,8 @@ import { nameStyleOf } from '../shared/name-style.js'
 import { runHook } from '../transfer/shell-hook.js'
 import { ChildProgram } from './child-program.js'
 import { fatalSignals, Instance } from './instance.js'
-import type { Probe } from './readiness.js'
 import { readSchemaCheck } from './settings-schema.js'
-import type { OnChange } from './supervisor.js'
+import type { Environment, OnChange } from './supervisor.js'
 
 type Flags = Subcommand<'run'>['flags']
 
@@ -91,7 +91,7 @@ function readFlags(flags: Flags) {
   return { prefixes, required, cacheFile, onChange, under: flags.report, probe, ...times }
 }
 
-function probeOf(command: string | undefined): Probe | undefined {
+function probeOf(command: string | undefined): Probe<Environment> | undefined {
   if (command === undefined) return undefined
   if (command.trim() === '') throw configurationError('--ready: must not be empty')
   return (environment, signal) => {

@@ -1,5 +1,7 @@
 import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
+import type { Readiness } from '../../../client/rollout/readiness.js'
+import type { Rolling } from '../../../client/rollout/rolling.js'
 import { QuietPeriod } from '../shared/quiet-period.js'
 
 export type Environment = ReadonlyMap<string, string>
@@ -25,36 +27,7 @@ export interface Program {
   kill(): void
 }
 
-/** Resolves once the program is ready or `signal` aborts. It keeps waiting after `onOverdue`. */
-export type Readiness = (
-  environment: Environment,
-  signal: AbortSignal,
-  onOverdue: (reason: string) => void,
-) => Promise<void>
-
 export type OnChange = 'restart' | 'rolling' | 'none' | { readonly signal: NodeJS.Signals }
-
-/** Decides when a rolling instance restarts, and with what. It hears of each start's outcome. */
-export interface RollingPolicy {
-  /** Calls `onTurn` once the program may restart with what is `wanted`, unless `signal` aborts. */
-  take(
-    wanted: () => Environment,
-    signal: AbortSignal,
-    onTurn: (change: Environment) => void,
-  ): Promise<void>
-  /** Another change may be wanted than when the wait for a turn began. */
-  reconsider(wanted: Environment): void
-  started(): void
-  ready(environment: Environment): void
-  /** Whether an exit with this code is a failure of the values. */
-  minds(code: number): boolean
-  /** The program was ready, and has exited with 0 without being asked to stop. */
-  finished(): void
-  /** Returns what to start next, if anything. */
-  failed(reason: string): Environment | undefined
-  /** This process has been asked to stop. */
-  stop(): void
-}
 
 export interface SupervisorOptions {
   readonly clock: Clock
@@ -66,9 +39,9 @@ export interface SupervisorOptions {
   readonly spawn: (environment: Environment) => Program
   readonly report: (message: string) => void
   /** Without it, a program is ready as soon as it has been started or signaled. */
-  readonly readiness?: Readiness | undefined
+  readonly readiness?: Readiness<Environment> | undefined
   /** Present exactly if `onChange` is `rolling`. */
-  readonly rolling?: RollingPolicy | undefined
+  readonly rolling?: Rolling<Environment> | undefined
   /** The program is ready with the variables of this offer, or has completed with them. */
   readonly onApplied?: (environment: Environment) => void
   /** Without `rolling`, the program has failed before it was ready. The reason quotes no value. */

@@ -6,13 +6,13 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { isError } from '../../../base/runtime/realm.js'
 import { systemClock as clock } from '../../../base/time/clock.js'
-import type { Reporter } from '../../../client/config/reporter.js'
 import {
   LivePrefixes,
   type PrefixEntry,
   type PrefixSnapshot,
   type RemoteStore,
 } from '../../../client/index.js'
+import type { Reporter } from '../../../client/rollout/reporter.js'
 import type { StoredEntry } from '../../../transfer/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'

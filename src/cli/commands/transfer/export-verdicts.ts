@@ -1,5 +1,5 @@
-import type { Reporter } from '../../../client/config/reporter.js'
 import type { PrefixSnapshot } from '../../../client/index.js'
+import type { Reporter } from '../../../client/rollout/reporter.js'
 import { MissingKeysError } from './export-content.js'
 import type { Verdicts } from './file-updater.js'
 import { HookError } from './shell-hook.js'

@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
+import { encodeRecord } from '../../../../src/client/rollout/state/rollout-record.js'
 import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
-import { encodeRecord } from '../../../../src/domain/instances/rollout-record.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 import { openFleet } from './instances-cases.js'

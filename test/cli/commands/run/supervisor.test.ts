@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { readinessOf } from '../../../../src/cli/commands/run/readiness.js'
-import { Rolling } from '../../../../src/cli/commands/run/rolling.js'
 import { Supervisor } from '../../../../src/cli/commands/run/supervisor.js'
+import { readinessOf } from '../../../../src/client/rollout/readiness.js'
+import { Rolling } from '../../../../src/client/rollout/rolling.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 
 /** Starts a program with the value 1, takes the steps, and returns what followed. */
@@ -33,6 +33,7 @@ async function play(onChange, steps: string): Promise<string> {
     onChange !== 'rolling'
       ? undefined
       : new Rolling({
+          isSame: (a, b) => a.get('A') === b.get('A'),
           clock,
           identity: {},
           rollout,

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
-import { rejects, reportOf, runs } from '../../../client/config/report-cases.js'
+import { rejects, reportOf, runs } from '../../../client/rollout/report-cases.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { pause } from '../../../../src/base/time/clock.js'
-import { readinessOf } from '../../../../src/cli/commands/run/readiness.js'
-import { FakeClock } from '../../../support/fake-clock.js'
+import { pause } from '../../../src/base/time/clock.js'
+import { readinessOf } from '../../../src/client/rollout/readiness.js'
+import { FakeClock } from '../../support/fake-clock.js'
 
 /** Returns the first outcome with `--min-ready 1m`. Both functions take the second at which a probe starts. */
 async function outcomeOf(fails, durationOf = (_) => 0): Promise<string> {

@@ -2,21 +2,21 @@ import {
   type CancelSignal,
   type CancelSource,
   withLinkedSource,
-} from '../../../base/async/cancel-signal.js'
-import { keyAfter } from '../../../base/encoding/bytes.js'
-import { hasCode } from '../../../base/errors/errors.js'
-import type { Clock } from '../../../base/time/clock.js'
-import { PrefixesSession } from '../../../client/config/prefixes-session.js'
-import type { RemoteStore, StoreCalls } from '../../../client/index.js'
-import { isOutage, keepReloading } from '../../../client/live/reloads.js'
+} from '../../base/async/cancel-signal.js'
+import { keyAfter, rangeOf } from '../../base/encoding/bytes.js'
+import { hasCode } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
+import type { StoreCalls } from '../concurrency/index.js'
+import { PrefixesSession } from '../config/prefixes-session.js'
+import { isOutage, keepReloading } from '../live/reloads.js'
+import type { RemoteStore } from '../transport/remote-store.js'
 import {
   checkScopeCount,
   type InstanceSurvey,
   readReports,
   type Scope,
   Surveyor,
-} from '../../../domain/instances/survey.js'
-import { rangeOf } from '../../parsing/request-flags.js'
+} from './state/survey.js'
 
 /** `call` serves only undos. It may fail with `unimplemented`, as it does on etcd. */
 export type InstancesStore = StoreCalls & Pick<RemoteStore, 'call'>

@@ -1,9 +1,9 @@
 // Reconstructs what has changed in a prefix from reads at past revisions, which need only read
 // access and also work on etcd. Also runs in the browser.
 
-import type { ByteString } from '../../base/encoding/byte-string.js'
-import type { SkippedRevisions } from '../../base/errors/skipped-revisions.js'
-import { belongsToClient } from '../keys/client-keys.js'
+import type { ByteString } from '../../../base/encoding/byte-string.js'
+import type { SkippedRevisions } from '../../../base/errors/skipped-revisions.js'
+import { belongsToClient } from '../../../domain/keys/client-keys.js'
 import { markOf, type PrefixMark } from './instance-report.js'
 import { isSameMark } from './instance-state.js'
 import type { Scope } from './survey.js'

@@ -4,13 +4,13 @@ import { CancelSource } from '../../base/async/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
-import { encodeReport, type InstanceReport } from '../../domain/instances/instance-report.js'
 import { awaitCleanup, Retries } from '../concurrency/index.js'
+import { folderOf, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { type ClientConnection, ClientContext } from '../context.js'
 import { Registration } from '../coordination/registration.js'
 import { textValues, UnreadableValueError } from '../values.js'
-import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
 import { type Objection, ReportTracker } from './report-tracker.js'
+import { encodeReport, type InstanceReport } from './state/instance-report.js'
 
 /** A denied attempt can cost the cluster a lease. The reload after an outage cuts the wait short. */
 const backoff = { firstMs: 1000, maxMs: 30_000 }

@@ -9,7 +9,7 @@ import { FakeClock } from '../../support/fake-clock.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { ServedClient } from '../client-fixture.js'
-import { putAll } from './config-cases.js'
+import { putAll } from '../config/config-cases.js'
 import { rejects, reportOf, runs, Shop, testReportCases } from './report-cases.js'
 
 let served: ServedClient

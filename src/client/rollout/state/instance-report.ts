@@ -1,9 +1,9 @@
 // The JSON that an instance of a service keeps in a leased key, to say which settings it runs with.
 // It holds no value of a setting, nor a hash of one. Also runs in the browser.
 
-import { parseJson } from '../../base/encoding/parse-json.js'
-import { abridge } from '../../base/encoding/quoting.js'
-import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { parseJson } from '../../../base/encoding/parse-json.js'
+import { abridge } from '../../../base/encoding/quoting.js'
+import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
 
 /** `length` counts UTF-16 code units. A longer host name or reason is shortened. */
 const reportLimits = { length: 32_768, prefixes: 100, hostBytes: 255, reasonBytes: 1024 }

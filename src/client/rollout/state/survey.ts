@@ -1,7 +1,7 @@
 // Turns snapshots of the reports and the settings into a list of instances. It does no I/O.
 // Also runs in the browser.
 
-import { isRecordKey } from '../keys/client-keys.js'
+import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import { type Fleet, isMember, judgeMember, type StoredRecord, standingOf } from './fleets.js'
 import {
   type InstanceReport,

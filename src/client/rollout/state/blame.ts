@@ -1,6 +1,6 @@
 // Decides which change is at fault for a rejection. It does no I/O. Also runs in the browser.
 
-import type { ByteString } from '../../base/encoding/byte-string.js'
+import type { ByteString } from '../../../base/encoding/byte-string.js'
 import { type SettingChange, unknownValue } from './settings-changes.js'
 
 export interface Evidence {

@@ -1,8 +1,8 @@
 // Gathers the evidence on a rejection, and says what to undo. It only reads. Reports and records
 // are claims, so they are checked against the history. Also runs in the browser.
 
-import { type ByteString, decodeUtf8, fromText } from '../../base/encoding/byte-string.js'
-import { isRecordKey } from '../keys/client-keys.js'
+import { type ByteString, decodeUtf8, fromText } from '../../../base/encoding/byte-string.js'
+import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import { blame, type Culprit, lastingChanges, revisionsOf } from './blame.js'
 import { differsAt, hasSamePrefixes } from './fleets.js'
 import { type InstanceReport, parseReport, type SettingsState } from './instance-report.js'

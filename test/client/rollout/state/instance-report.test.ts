@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { encodeReport, parseReport } from '../../../src/domain/instances/instance-report.js'
+import { encodeReport, parseReport } from '../../../../src/client/rollout/state/instance-report.js'
 
 /** As 0.7.0 writes it. Every later release must read it. */
 const version1 =

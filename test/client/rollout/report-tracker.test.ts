@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { ReportTracker } from '../../../src/client/config/report-tracker.js'
+import { ReportTracker } from '../../../src/client/rollout/report-tracker.js'
 
 /** An instance that runs with `a` and `b` at revision 1. Each `change` is the next revision. */
 function start() {

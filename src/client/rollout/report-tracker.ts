@@ -2,9 +2,13 @@
 
 import { type ByteString, toByteString } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
-import { type InstanceReport, stateOf } from '../../domain/instances/instance-report.js'
-import { isSameMark } from '../../domain/instances/instance-state.js'
-import { hasSameContents, type PrefixEntry, type PrefixSnapshot } from './prefix-snapshot.js'
+import {
+  hasSameContents,
+  type PrefixEntry,
+  type PrefixSnapshot,
+} from '../config/prefix-snapshot.js'
+import { type InstanceReport, stateOf } from './state/instance-report.js'
+import { isSameMark } from './state/instance-state.js'
 
 /** Why a snapshot is not used. */
 export interface Objection {

@@ -2,9 +2,9 @@
 // prefix and the same list of prefixes. It holds no value of a setting, nor a hash of one.
 // Also runs in the browser.
 
-import { parseJson } from '../../base/encoding/parse-json.js'
-import { abridge } from '../../base/encoding/quoting.js'
-import { currentFormat, newerFormatProblem } from '../../base/formats.js'
+import { parseJson } from '../../../base/encoding/parse-json.js'
+import { abridge } from '../../../base/encoding/quoting.js'
+import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
 import { isCount, isObject, isState, type SettingsState } from './instance-report.js'
 
 /** `length` counts UTF-16 code units. A longer host name or reason is shortened. */

@@ -9,25 +9,11 @@
 
 import { createHash } from 'node:crypto'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
-import { prefixRange, toByteString } from '../../base/encoding/bytes.js'
+import { rangeOf } from '../../base/encoding/bytes.js'
 import { parseJson } from '../../base/encoding/parse-json.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
-import { parseReport, type SettingsState, stateOf } from '../../domain/instances/instance-report.js'
-import { recordName, rolloutFolder } from '../../domain/instances/rollout-keys.js'
-import {
-  advance,
-  isSameState,
-  swept,
-  type Traffic,
-  verdictOn,
-} from '../../domain/instances/rollout-machine.js'
-import {
-  encodeRecord,
-  parseRecord,
-  type RolloutRecord,
-} from '../../domain/instances/rollout-record.js'
 import {
   FilterType,
   isAtRevision,
@@ -51,7 +37,11 @@ import {
   hasSameContents,
   type PrefixEntry,
   type PrefixSnapshot,
-} from './prefix-snapshot.js'
+} from '../config/prefix-snapshot.js'
+import { parseReport, type SettingsState, stateOf } from './state/instance-report.js'
+import { recordName, rolloutFolder } from './state/rollout-keys.js'
+import { advance, isSameState, swept, type Traffic, verdictOn } from './state/rollout-machine.js'
+import { encodeRecord, parseRecord, type RolloutRecord } from './state/rollout-record.js'
 
 /** Nobody renews a verdict's lease, so that it outlives an instance that rejects and then dies. */
 const verdictTtlSeconds = 3600
@@ -365,10 +355,6 @@ export class FleetKeys {
 /** The name of a turn's key, and the ID of its attempt. */
 export function turnId(lease: bigint): string {
   return lease.toString(16)
-}
-
-function rangeOf(prefix: string): { readonly key: Buffer; readonly rangeEnd: Buffer } {
-  return prefixRange(toByteString(Buffer.from(prefix)))
 }
 
 /** Returns undefined unless the key is a readable verdict on this state. */

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
 import * as v from 'valibot'
 import { expect, test } from 'vitest'
-import { parseReport } from '../../../src/domain/instances/instance-report.js'
+import { parseReport } from '../../../src/client/rollout/state/instance-report.js'
 import { waitFor } from '../../support/wait-for.js'
 
 export const Shop = v.object({ zip: v.string(), color: v.optional(v.string()) })

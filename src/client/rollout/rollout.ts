@@ -6,7 +6,17 @@ import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
-import { type SettingsState, stateOf } from '../../domain/instances/instance-report.js'
+import {
+  awaitCleanup,
+  defaultTtlSeconds,
+  Ownership,
+  Retries,
+  Session,
+} from '../concurrency/index.js'
+import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
+import { type ChangeReading, FleetKeys, type FleetOptions, turnId } from './fleet-keys.js'
+import type { Identity } from './reporter.js'
+import { type SettingsState, stateOf } from './state/instance-report.js'
 import {
   advance,
   decideStart,
@@ -18,23 +28,13 @@ import {
   recordedState,
   verdictOn,
   widthFor,
-} from '../../domain/instances/rollout-machine.js'
+} from './state/rollout-machine.js'
 import {
   type Attempt,
   firstFailureOf,
   type RolloutRecord,
   type Verdict,
-} from '../../domain/instances/rollout-record.js'
-import {
-  awaitCleanup,
-  defaultTtlSeconds,
-  Ownership,
-  Retries,
-  Session,
-} from '../concurrency/index.js'
-import { type ChangeReading, FleetKeys, type FleetOptions, turnId } from './fleet-keys.js'
-import type { PrefixSnapshot } from './prefix-snapshot.js'
-import type { Identity } from './reporter.js'
+} from './state/rollout-record.js'
 
 const backoff = { firstMs: 250, maxMs: 10_000 }
 /** How long each step of a start waits for the cluster. */

@@ -1,6 +1,4 @@
-import { type Clock, pause, type Timer } from '../../../base/time/clock.js'
-import type { HookError } from '../transfer/shell-hook.js'
-import type { Environment, Readiness } from './supervisor.js'
+import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 
 /** Without `--ready`, a program is ready once it has run for this long. */
 const survivalMs = 3000
@@ -12,25 +10,37 @@ const overduePauseMs = 5000
 const maxLapseMs = 5000
 const maxLapses = 3
 
-/** Runs `--ready` once. Rejects with a {@link HookError} if it fails, or once `signal` aborts. */
-export type Probe = (environment: Environment, signal: AbortSignal) => Promise<void>
+/** Checks the program once. Rejects with a {@link ProbeError} if it fails, or once `signal` aborts. */
+export type Probe<Values> = (values: Values, signal: AbortSignal) => Promise<void>
 
-export interface ReadinessOptions {
+export interface ProbeError extends Error {
+  /** What the probe printed, which may quote a value. */
+  readonly output?: string
+}
+
+/** Resolves once the program is ready or `signal` aborts. It keeps waiting after `onOverdue`. */
+export type Readiness<Values> = (
+  values: Values,
+  signal: AbortSignal,
+  onOverdue: (reason: string) => void,
+) => Promise<void>
+
+export interface ReadinessOptions<Values> {
   readonly clock: Clock
-  readonly probe: Probe | undefined
+  readonly probe: Probe<Values> | undefined
   /** How long the program must stay ready. */
   readonly minReadyMs?: number | undefined
   readonly timeoutMs: number | undefined
   readonly report: (message: string) => void
 }
 
-export function readinessOf(options: ReadinessOptions): Readiness {
+export function readinessOf<Values>(options: ReadinessOptions<Values>): Readiness<Values> {
   const { clock, probe, timeoutMs = defaultTimeoutMs, minReadyMs = 0, report } = options
   if (probe === undefined) {
-    return (_environment, signal) => pause(clock, survivalMs + minReadyMs, signal)
+    return (_values, signal) => pause(clock, survivalMs + minReadyMs, signal)
   }
-  return async (environment, signal, onOverdue) => {
-    let last: HookError | undefined
+  return async (values, signal, onOverdue) => {
+    let last: ProbeError | undefined
     let readySinceMs: number | undefined
     let problem = `--ready did not succeed within ${timeoutMs / 1000} s`
     let hasTimedOut = false
@@ -59,9 +69,9 @@ export function readinessOf(options: ReadinessOptions): Readiness {
     while (!signal.aborted) {
       await pause(clock, isOverdue ? overduePauseMs : probePauseMs, signal)
       const startMs = clock.nowMs()
-      last = await probe(environment, signal).then(
+      last = await probe(values, signal).then(
         () => undefined,
-        (error: HookError) => error,
+        (error: ProbeError) => error,
       )
       if (last === undefined) {
         endGrace()

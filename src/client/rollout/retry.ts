@@ -1,20 +1,14 @@
-import { quote } from '../../../base/encoding/quoting.js'
-import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { readPages } from '../../../client/index.js'
-import { reportFolderOf } from '../../../domain/instances/fleets.js'
-import { rolloutsFolder } from '../../../domain/instances/rollout-keys.js'
-import { retried } from '../../../domain/instances/rollout-machine.js'
-import { encodeRecord, parseRecord } from '../../../domain/instances/rollout-record.js'
-import { isRecordKey } from '../../../domain/keys/client-keys.js'
-import {
-  isAtRevision,
-  type KeyValue,
-  putOp,
-  rangeOp,
-  type TxnResponse,
-} from '../../../wire/index.js'
-import { rangeOf } from '../../parsing/request-flags.js'
+import { rangeOf } from '../../base/encoding/bytes.js'
+import { quote } from '../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { isRecordKey } from '../../domain/keys/client-keys.js'
+import { isAtRevision, type KeyValue, putOp, rangeOp, type TxnResponse } from '../../wire/index.js'
+import { readPages } from '../concurrency/index.js'
 import type { InstancesStore } from './follow-instances.js'
+import { reportFolderOf } from './state/fleets.js'
+import { rolloutsFolder } from './state/rollout-keys.js'
+import { retried } from './state/rollout-machine.js'
+import { encodeRecord, parseRecord } from './state/rollout-record.js'
 
 /** How often a record is written, while instances keep changing it. */
 const maxAttempts = 10

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { judgeInstance } from '../../../src/domain/instances/instance-state.js'
+import { judgeInstance } from '../../../../src/client/rollout/state/instance-state.js'
 
 const first = { keys: 2, modRevision: 5 }
 const second = { keys: 3, modRevision: 8 }

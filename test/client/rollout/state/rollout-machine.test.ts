@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { advance } from '../../../src/domain/instances/rollout-machine.js'
-import { firstFailureOf, ranWellOf } from '../../../src/domain/instances/rollout-record.js'
+import { advance } from '../../../../src/client/rollout/state/rollout-machine.js'
+import { firstFailureOf, ranWellOf } from '../../../../src/client/rollout/state/rollout-record.js'
 
 const events = {
   ready: { type: 'ready', afterMs: 1, isRetrial: false },

@@ -1,8 +1,8 @@
-import { folderOf } from '../../../client/config/prefix-snapshot.js'
-import { readPages, type StoreCalls } from '../../../client/index.js'
-import { hasSamePrefixes, loneInstances, loneWarning } from '../../../domain/instances/fleets.js'
-import { type ReportEntry, readReports } from '../../../domain/instances/survey.js'
-import { rangeOf } from '../../parsing/request-flags.js'
+import { rangeOf } from '../../base/encoding/bytes.js'
+import { readPages, type StoreCalls } from '../concurrency/index.js'
+import { folderOf } from '../config/prefix-snapshot.js'
+import { hasSamePrefixes, loneInstances, loneWarning } from './state/fleets.js'
+import { type ReportEntry, readReports } from './state/survey.js'
 
 /**
  * Returns a function whose first call warns if the rolling instances under the report prefix do not
