@@ -2,7 +2,11 @@
 //
 //   record       what has worked and what has failed; the only key without a lease
 //   queue/LEASE  a lock, which the instances that need the change pass one by one
-//   turns/LEASE  an instance that is restarting, or starting with an untried change; may name its host
+//   turns/LEASE  an instance that is restarting, starting with an untried change or unhealthy with it; may name its host
+//   turns/ready-LEASE  an attempt whose program is ready, for the rest of its first minute
+//   down/LEASE   an instance whose probes fail with the last good values
+//   sick/LEASE   a queued instance whose probes fail with other values
+//   retreat      the one unhealthy instance that is trying the last good values
 //   verdict      how many instances may restart at once for a change, which is 0 if it has failed
 //
 // 0.8.0 does not know the record, so a rejection is copied between it and the verdict key.
@@ -41,13 +45,21 @@ import {
 import { parseReport, type SettingsState, stateOf } from './state/instance-report.js'
 import { recordName, rolloutFolder } from './state/rollout-keys.js'
 import { advance, isSameState, swept, type Traffic, verdictOn } from './state/rollout-machine.js'
-import { encodeRecord, parseRecord, type RolloutRecord } from './state/rollout-record.js'
+import {
+  encodeRecord,
+  parseRecord,
+  type RolloutRecord,
+  readyPrefix,
+} from './state/rollout-record.js'
 
 /** Nobody renews a verdict's lease, so that it outlives an instance that rejects and then dies. */
 const verdictTtlSeconds = 3600
 /** The turns or reports that one request lists. With more turns, no attempt counts as gone. */
 const maxListed = 16
 const format = currentFormat('rolloutVerdict')
+
+/** The folder of a leased key with which an instance says that it is unhealthy. */
+export type Mark = 'turns' | 'down' | 'sick'
 
 export interface FleetOptions {
   readonly calls: StoreCalls
@@ -85,7 +97,7 @@ export interface WriteOptions {
   /** Writes only while this is held. */
   readonly lock?: Ownership | undefined
   /** Also creates the key of a turn. */
-  readonly turn?: { readonly lease: bigint; readonly host: string } | undefined
+  readonly turn?: { readonly id: string; readonly lease: bigint; readonly host: string } | undefined
 }
 
 /** Reads and writes those keys. It decides nothing, and does not retry. */
@@ -114,9 +126,14 @@ export class FleetKeys {
       rangeOp({ ...rangeOf(`${this.#folder}turns/`), limit: maxListed }),
       rangeOp({ ...rangeOf(reportFolder), countOnly: true }),
       rangeOp({ ...rangeOf(`${reportFolder}.rollout/`), countOnly: true }),
+      ...[`turns/${readyPrefix}`, 'down/', 'sick/', 'retreat'].map((name) =>
+        rangeOp({ ...rangeOf(this.#folder + name), countOnly: true }),
+      ),
     ]
     const { header, responses } = await calls.txn({ compare: [], success }, { signal })
-    const [record, verdict, queue, turns, all, own] = responses.map((each) => each.responseRange)
+    const [record, verdict, queue, turns, all, own, ready, down, sick, retreat] = responses.map(
+      (each) => each.responseRange,
+    )
     const stored = this.#parse(record?.kvs[0])
     const known = stored ?? { prefixes, worked: [] }
     const ids = turns?.kvs.map(({ key }) => key.toString().split('/').at(-1) ?? '') ?? []
@@ -125,7 +142,10 @@ export class FleetKeys {
       record: turns?.more ? known : swept(known, ids),
       traffic: {
         queued: queue?.count ?? 0,
-        turns: turns?.count ?? 0,
+        down: down?.count ?? 0,
+        sick: sick?.count ?? 0,
+        isRetreating: Boolean(retreat?.count),
+        turns: (turns?.count ?? 0) - (ready?.count ?? 0),
         reports: (all?.count ?? 0) - (own?.count ?? 0),
       },
       hosts: turns?.kvs.map(({ value }) => value.toString()) ?? [],
@@ -188,10 +208,8 @@ export class FleetKeys {
     if (stored && text !== encodeRecord(stored))
       success.push(putOp({ key, value: Buffer.from(text) }))
     if (turn !== undefined) {
-      const { lease, host } = turn
-      success.push(
-        putOp({ key: this.#key(`turns/${turnId(lease)}`), value: Buffer.from(host), lease }),
-      )
+      const { id, lease, host } = turn
+      success.push(putOp({ key: this.#key(`turns/${id}`), value: Buffer.from(host), lease }))
     }
     const width = candidate && widthOf(verdict, candidate.state)
     const wasRejected = width === 0 || (stored && candidate && verdictOn(stored, candidate.state))
@@ -208,6 +226,17 @@ export class FleetKeys {
         : width === 0 && candidate?.verdict === undefined
     if (response.succeeded && (rejects || isObsolete)) await this.deleteVerdict(reading)
     return response.succeeded
+  }
+
+  async putMark(mark: Mark, lease: bigint, signal: CancelSignal): Promise<void> {
+    await this.#options.calls.put({ key: this.#key(`${mark}/${turnId(lease)}`), lease }, { signal })
+  }
+
+  /** Returns false if another instance has begun a retreat. */
+  async claimRetreat(lease: bigint, signal: CancelSignal): Promise<boolean> {
+    const key = this.#key('retreat')
+    const request = { compare: [isAtRevision(key, 0)], success: [putOp({ key, lease })] }
+    return (await this.#options.calls.txn(request, { signal })).succeeded
   }
 
   /** Lets the others follow, unless the verdict key has changed since the reading. */

@@ -34,6 +34,14 @@ export interface ReadinessOptions<Values> {
   readonly report: (message: string) => void
 }
 
+/** The longest that a healthy program takes to become ready. */
+export function patienceOf({
+  timeoutMs = defaultTimeoutMs,
+  minReadyMs = 0,
+}: Pick<ReadinessOptions<never>, 'timeoutMs' | 'minReadyMs'>): number {
+  return timeoutMs + minReadyMs
+}
+
 export function readinessOf<Values>(options: ReadinessOptions<Values>): Readiness<Values> {
   const { clock, probe, timeoutMs = defaultTimeoutMs, minReadyMs = 0, report } = options
   if (probe === undefined) {

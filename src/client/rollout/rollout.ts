@@ -2,7 +2,7 @@
 // lock while it tries a change alone. Only the lock's holder watches the turns, and a waiter only its
 // predecessor. Those who follow leave the record as it is, so the cost per instance is constant.
 
-import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
+import { abortable, type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Clock, pause, withDeadline } from '../../base/time/clock.js'
@@ -14,16 +14,25 @@ import {
   Session,
 } from '../concurrency/index.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
-import { type ChangeReading, FleetKeys, type FleetOptions, turnId } from './fleet-keys.js'
+import {
+  type ChangeReading,
+  FleetKeys,
+  type FleetOptions,
+  type Mark,
+  turnId,
+} from './fleet-keys.js'
 import type { Identity } from './reporter.js'
 import { type SettingsState, stateOf } from './state/instance-report.js'
 import {
   advance,
+  type Cause,
+  causeOfLapse,
   decideStart,
   decideTurn,
   fallbackStates,
   isSameState,
   mayFollow,
+  needsAttempt,
   type RolloutEvent,
   recordedState,
   verdictOn,
@@ -33,6 +42,7 @@ import {
   type Attempt,
   firstFailureOf,
   type RolloutRecord,
+  readyPrefix,
   type Verdict,
 } from './state/rollout-record.js'
 
@@ -50,6 +60,7 @@ export interface RolloutOptions extends FleetOptions {
 /** The permission to try a change. Its methods work in the background, after the earlier notes. */
 export interface Turn {
   readonly attempt: Attempt
+  readonly holdsLock: boolean
   /** Call once a program is ready again. */
   end(): void
   /** Leaves the turn to expire, so that the instance can return before the next one restarts. */
@@ -94,6 +105,8 @@ export class Rollout {
   /** Resolves once the notes so far are written. */
   #noted: Promise<unknown> = Promise.resolve()
   #hasWarned = false
+  /** Set while this is the instance that tries the last good values. */
+  #retreat: Session | undefined
 
   constructor(options: RolloutOptions) {
     this.#options = options
@@ -200,6 +213,83 @@ export class Rollout {
     return this.#track(retries.run(take))
   }
 
+  /**
+   * Keeps an attempt open for a program that has become ready, unless the record has enough. Call it
+   * after the note of that. Returns the function that withdraws the attempt.
+   */
+  keepOpen(change: PrefixSnapshot): () => void {
+    const signal = this.#closed
+    const warn = (error: unknown): void => this.#warn(error)
+    let turn: Turn | undefined
+    this.#afterNotes(async () => {
+      while (turn === undefined && !this.#options.newest(change).fromCache) {
+        const reading = await this.#read(change, signal)
+        if (!needsAttempt(reading.record, reading.state)) return
+        turn = await this.#begin(change, reading, { phase: 'start', isReady: true }, signal)
+      }
+    }, warn)
+    return () => {
+      this.#afterNotes(async () => {
+        if (turn) await this.#write(change, { type: 'withdrawn', id: turn.attempt.id })
+      }, warn)
+      this.#afterNotes(async () => turn?.end())
+    }
+  }
+
+  /** Keeps a leased key until `signal` aborts. Outlasts every error. */
+  mark(mark: Mark, signal: CancelSignal): void {
+    const { clock } = this.#options
+    const retries = new Retries({ clock, mayRetry: () => true }, signal, { backoff })
+    const keep = async (): Promise<void> => {
+      while (!signal.aborted) {
+        const session = await Session.open(this.#leasing(signal))
+        const lost = new Promise((resolve) => session.ended.addEventListener('abort', resolve))
+        try {
+          await this.#keys.putMark(mark, session.lease, signal)
+          await abortable(lost, signal)
+        } finally {
+          this.#closeAfterNotes(session)
+        }
+      }
+    }
+    void this.#track(retries.run(keep))
+  }
+
+  /**
+   * Finds out why the probes fail with a change. Never fails.
+   * @param mayRetreat makes an `unknown` cause `pending` for the others, until {@link endRetreat}
+   */
+  causeOfLapse(
+    change: PrefixSnapshot,
+    holdsLock: boolean,
+    mayRetreat: boolean,
+    signal: CancelSignal,
+  ): Promise<Cause> {
+    return this.#briefly<Cause>('unknown', signal, async (signal) => {
+      const { record, state, traffic } = await this.#read(change, signal)
+      const cause = causeOfLapse(record, state, traffic, holdsLock)
+      if (cause !== 'unknown' || !mayRetreat) return cause
+      const session = await Session.open(this.#leasing(signal))
+      try {
+        if (!(await this.#keys.claimRetreat(session.lease, signal))) return 'pending'
+        if (!signal.aborted) this.#retreat = session
+        return cause
+      } finally {
+        if (this.#retreat !== session) void this.#track(session.close())
+      }
+    })
+  }
+
+  endRetreat(): void {
+    if (this.#retreat) this.#closeAfterNotes(this.#retreat)
+    this.#retreat = undefined
+  }
+
+  /** A rejection must be stored before the others act on the deletion of a key. */
+  #closeAfterNotes(session: Session): void {
+    void this.#track(this.#noted.then(() => session.close()))
+  }
+
   /** Passes on the record and each change of it, until `signal` aborts. Outlasts every error. */
   watch(onRecord: (record: RolloutRecord) => void, signal: CancelSignal): void {
     const { clock } = this.#options
@@ -228,23 +318,26 @@ export class Rollout {
    * what a reading implies.
    */
   note(change: PrefixSnapshot, event?: RolloutEvent): void {
+    this.#afterNotes(
+      () => this.#write(change, event),
+      (error) => this.#warn(error),
+    )
+  }
+
+  async #write(change: PrefixSnapshot, event: RolloutEvent | undefined): Promise<void> {
     const signal = this.#closed
-    const write = async (): Promise<void> => {
-      const isCached = this.#options.newest(change).fromCache
-      if (isCached && event?.type !== 'failed' && event?.type !== 'settled') return
-      for (;;) {
-        const reading = await this.#read(change, signal)
-        const { record, revision } = reading
-        // The revisions of a cache may be from another history, unless the record names them too.
-        const state = isCached ? recordedState(record, reading.state) : reading.state
-        if (state === undefined) return
-        const next = event ? advance(record, state, event, revision) : record
-        // One stranded host is enough, and many would compete for the field.
-        if ((await this.#keys.write(reading, next, { signal })) || event?.type === 'stranded')
-          return
-      }
+    const isCached = this.#options.newest(change).fromCache
+    if (isCached && event?.type !== 'failed' && event?.type !== 'settled') return
+    for (;;) {
+      const reading = await this.#read(change, signal)
+      const { record, revision } = reading
+      // The revisions of a cache may be from another history, unless the record names them too.
+      const state = isCached ? recordedState(record, reading.state) : reading.state
+      if (state === undefined) return
+      const next = event ? advance(record, state, event, revision) : record
+      // One stranded host is enough, and many would compete for the field.
+      if ((await this.#keys.write(reading, next, { signal })) || event?.type === 'stranded') return
     }
-    this.#afterNotes(write, (error) => this.#warn(error))
   }
 
   #afterNotes(work: () => Promise<unknown>, onError?: (error: unknown) => void): void {
@@ -292,18 +385,19 @@ export class Rollout {
   async #begin(
     change: PrefixSnapshot,
     reading: ChangeReading,
-    { phase, lock, follows, running }: Beginning,
+    { phase, lock, follows, running, isReady }: Beginning,
     signal: CancelSignal,
   ): Promise<Turn | undefined> {
     const { host, pid } = this.#options.identity
     const { record, state, revision } = reading
     const session = await Session.open(this.#leasing(signal))
-    const attempt = { id: turnId(session.lease), host, pid, phase }
+    const id = (isReady ? readyPrefix : '') + turnId(session.lease)
+    const attempt = { id, host, pid, phase }
     const from = running?.fromCache === false ? stateOf(running) : undefined
     const began = { type: 'began', attempt, running: from } as const
     const next = follows ? record : advance(record, state, began, revision)
     // Only a restart or an attempt is resumed, so that a crash loop does not keep a turn forever.
-    const turn = { lease: session.lease, host: phase === 'start' && follows ? '' : host }
+    const turn = { id, lease: session.lease, host: phase === 'start' && follows ? '' : host }
     const close = () => void this.#track(session.close())
     try {
       if (!(await this.#keys.write(reading, next, { signal, lock, turn }))) {
@@ -313,7 +407,7 @@ export class Rollout {
     } catch (error) {
       // The write may have been applied.
       this.note(change, { type: 'withdrawn', id: attempt.id })
-      void this.#track(this.#noted.then(close))
+      this.#closeAfterNotes(session)
       throw error
     }
     const kept = follows ? undefined : lock
@@ -322,6 +416,7 @@ export class Rollout {
     }
     return {
       attempt,
+      holdsLock: kept !== undefined,
       end: () => {
         if (kept) this.#afterNotes(() => this.#letOthersFollow(change, kept))
         release(close)
@@ -384,4 +479,6 @@ interface Beginning {
   /** Another instance goes first, so this is no attempt to record. */
   readonly follows?: boolean
   readonly running?: PrefixSnapshot | undefined
+  /** The attempt continues one whose program is ready. */
+  readonly isReady?: boolean
 }

@@ -5,7 +5,7 @@ import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import { loneFleetCheck } from '../../../client/rollout/lone-fleet.js'
-import { type Probe, readinessOf } from '../../../client/rollout/readiness.js'
+import { type Probe, patienceOf, readinessOf } from '../../../client/rollout/readiness.js'
 import type { Objection } from '../../../client/rollout/report-tracker.js'
 import { type Identity, objectionOf } from '../../../client/rollout/reporter.js'
 import { Rolling } from '../../../client/rollout/rolling.js'
@@ -110,18 +110,22 @@ export class Instance {
       onChange === 'rolling' && under !== undefined
         ? new Rollout({ calls, clock, identity, under, prefixes, newest, onWarning: warn })
         : undefined
-    const rolling =
+    const rolling: Rolling<Environment> | undefined =
       rollout &&
       new Rolling<Environment>({
         clock,
         identity,
         rollout,
         report,
+        probe,
+        patienceMs: patienceOf({ timeoutMs: readyTimeoutMs, minReadyMs }),
+        replace: (next) => supervisor.replace(next),
+        onStalled: () => supervisor.apply(),
         isSame: (a, b) => changedNames(a, b).length === 0,
         sourceOf,
         fallbackOf,
         keep: (snapshot, earlier) => live?.keepBoth(snapshot, earlier),
-        onCrashed: () => reporter?.stop(),
+        onHealth: (healthy) => (healthy ? reporter?.run(healthy) : reporter?.stop()),
         onRejected: (snapshot, reason, good) => reporter?.fail(snapshot, { reason }, good),
         onLifted: () => reporter?.retry(),
       })
@@ -139,7 +143,13 @@ export class Instance {
       report,
       rolling,
       readiness: needsVerdict
-        ? readinessOf({ probe, timeoutMs: readyTimeoutMs, minReadyMs, clock, report })
+        ? readinessOf({
+            probe: rolling?.probe ?? probe,
+            timeoutMs: readyTimeoutMs,
+            minReadyMs,
+            clock,
+            report,
+          })
         : undefined,
       spawn,
       onRestart: () => reporter?.stop(),

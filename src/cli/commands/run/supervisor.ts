@@ -78,7 +78,7 @@ export class Supervisor {
     this.#options = options
     this.#quiet = new QuietPeriod(options.clock, () => {
       this.#wanted = this.#offered
-      this.#apply()
+      this.apply()
     })
   }
 
@@ -138,13 +138,22 @@ export class Supervisor {
     if (signal !== 'SIGTERM' || this.#terminated === undefined) this.#program?.forward(signal)
   }
 
-  #apply(): void {
+  /** Stops the program for the rollout, and then starts `next` or else exits. */
+  replace(next: Environment | undefined): void {
+    if (this.#program === undefined || this.#terminated !== undefined) return
+    this.#next = next
+    this.#leaveQueue()
+    this.#terminate(this.#program, true)
+  }
+
+  /** Applies the wanted environment, if the program is free to take it. */
+  apply(): void {
     const { onChange, rolling, report } = this.#options
     const program = this.#program
     // A restart that is under way picks up the change.
     if (program === undefined || this.#terminated !== undefined) return
     // The other instances wait for the outcome of a trial, so a rollout does not cut it short.
-    if (rolling && this.#trial !== undefined) return
+    if (rolling && this.#trial && !this.#queued && !rolling.mayInterrupt(this.#wanted)) return
     const names = changedNames(this.#applied, this.#wanted).join(', ')
     if (names === '') {
       this.#leaveQueue()
@@ -191,8 +200,8 @@ export class Supervisor {
     const { signal } = this.#trial
     const onOverdue = (reason: string): void => {
       if (this.#stoppedBy !== undefined) return
-      this.#fail(reason)
-      if (rolling !== undefined) this.#terminate(program, true)
+      if (rolling) rolling.overdue(reason)
+      else this.#fail(reason)
     }
     void readiness(tried, signal, onOverdue).then(() => {
       if (signal.aborted) return
@@ -202,7 +211,7 @@ export class Supervisor {
       const wasSignaled = changedNames(tried, this.#applied).length > 0
       this.#pass(wasSignaled ? tried : this.#applied)
       if (wasSignaled) this.#startTrial(program)
-      else if (this.#wanted !== this.#applied) this.#apply()
+      else if (this.#wanted !== this.#applied) this.apply()
     })
   }
 

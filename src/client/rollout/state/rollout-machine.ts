@@ -12,6 +12,7 @@ import {
   ranWellOf,
   recordLimits,
   type Verdict,
+  wasReady,
 } from './rollout-record.js'
 
 /** This many unfinished attempts in a row reject a change. */
@@ -47,7 +48,13 @@ export type RolloutEvent =
 export interface Traffic {
   /** The instances that wait for a turn, including the holder of the lock. */
   readonly queued: number
-  /** The instances that are restarting. */
+  /** Those of them whose probes fail with the last good values. */
+  readonly down: number
+  /** Those of them whose probes fail with values that are still on trial. */
+  readonly sick: number
+  /** Whether an unhealthy instance is trying the last good values, to see if they fail too. */
+  readonly isRetreating: boolean
+  /** The instances that are restarting, or unhealthy with a change. */
   readonly turns: number
   /** How many may restart at once, if the first instance has said so. */
   readonly width: number | undefined
@@ -81,6 +88,30 @@ export function decideTurn(
 export function mayFollow(record: RolloutRecord, state: SettingsState): boolean {
   const candidate = candidateAt(record, state)
   return candidate?.readyMs !== undefined && candidate.verdict === undefined
+}
+
+/** Whether an instance that has become ready with this state should keep an attempt open. */
+export function needsAttempt(record: RolloutRecord, state: SettingsState): boolean {
+  const attempts = candidateAt(record, state)?.attempts ?? []
+  const hasRoom = attempts.length < maxUnfinished
+  return hasRoom && mayFollow(record, state) && !isSameState(state, record.good)
+}
+
+/** Why a program's probes fail. With `unknown`, only a retreat can tell. With `pending`, one is under way. */
+export type Cause = 'rejected' | 'change' | 'outage' | 'pending' | 'unknown'
+
+/** The instances that wait for a turn still run earlier values, and so are the control group. */
+export function causeOfLapse(
+  record: RolloutRecord,
+  state: SettingsState,
+  { queued, down, sick, isRetreating }: Traffic,
+  holdsLock: boolean,
+): Cause {
+  if (verdictOn(record, state)) return 'rejected'
+  const healthy = queued - down - sick - Number(holdsLock)
+  if (healthy > down) return 'change'
+  if (down > 0) return 'outage'
+  return isRetreating ? 'pending' : 'unknown'
 }
 
 export function widthFor(instances: number): number {
@@ -209,8 +240,11 @@ function withAttempts(
   const unfinished = attempts.filter(({ phase }) => phase === 'stopped')
   if (unfinished.length < maxUnfinished) return next
   const { host, pid } = unfinished.at(-1) as Attempt
-  const reason = `${maxUnfinished} attempts were stopped before the program was ready`
-  return failed(next, candidate.state, { kind: 'unfinished', reason, host, pid })
+  const [kind, what] = unfinished.some(wasReady)
+    ? (['crashed', 'ended before the program had stayed healthy for a minute'] as const)
+    : (['unfinished', 'were stopped before the program was ready'] as const)
+  const reason = `${maxUnfinished} attempts ${what}`
+  return failed(next, candidate.state, { kind, reason, host, pid })
 }
 
 /** Once a change has worked, only a start that looked stuck counts, so that a scale-down does not. */
@@ -221,8 +255,9 @@ function stopped(
   afterMs: number,
 ): RolloutRecord {
   const others = attempts.filter(({ id }) => id !== attempt.id)
-  const counts =
+  const isStuck =
     readyMs === undefined ? others.length < attempts.length : afterMs > readyMs + slackMs
+  const counts = isStuck || wasReady(attempt)
   return withAttempts(record, () =>
     counts ? [...others, { ...attempt, phase: 'stopped' }] : others,
   )
@@ -262,9 +297,12 @@ function succeeded(
     const hasFailed = state.revision >= failedAt || isSameState(state, record.failure)
     const isDoubted = event.type === 'ready' && (hasFailed || event.isFallback)
     if (!isKnown && (isDoubted || isSameState(state, record.good))) return record
-  } else if (event.type === 'ready' && candidate.verdict === undefined) {
+  } else if (event.type === 'settled') {
+    record = { ...record, candidate: { ...candidate, attempts: [] } }
+  } else if (candidate.verdict === undefined) {
     const readyMs = candidate.readyMs ?? Math.round(event.afterMs)
-    record = { ...record, candidate: { ...candidate, attempts: [], readyMs } }
+    const attempts = candidate.attempts.filter(wasReady)
+    record = { ...record, candidate: { ...candidate, attempts, readyMs } }
   }
   if (state.revision <= (record.good?.revision ?? 0)) return record
   const others = record.worked.filter((each) => !isSameState(each, state))

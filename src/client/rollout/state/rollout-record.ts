@@ -17,7 +17,10 @@ export const recordLimits = {
   reasonBytes: 1024,
 }
 
-/** A start of the program with the candidate that has no outcome yet. */
+/** Begins the ID of an attempt whose program has been ready. Its key holds no turn. */
+export const readyPrefix = 'ready-'
+
+/** A run of the program with the candidate that has no outcome yet. */
 export interface Attempt {
   /** The name of its leased key under `turns/`. Without that key, the attempt is unfinished. */
   readonly id: string
@@ -29,7 +32,7 @@ export interface Attempt {
 
 /** The rejection of a candidate. */
 export interface Verdict {
-  /** The program `failed` before it was ready, `crashed` afterward, or two attempts are `unfinished`. */
+  /** The program `failed` before it was ready, `crashed` afterward, or two attempts are `unfinished` before that. */
   readonly kind: 'failed' | 'crashed' | 'unfinished'
   readonly reason: string
   /** The instance that failed, if known. */
@@ -71,6 +74,10 @@ export interface RolloutRecord {
 export type ParsedRecord =
   | { readonly record: RolloutRecord }
   | { readonly problem: string; readonly isNewer?: boolean }
+
+export function wasReady({ id }: Attempt): boolean {
+  return id.startsWith(readyPrefix)
+}
 
 /** The newest state that some instance ran well with. */
 export function ranWellOf({ worked, good }: RolloutRecord): SettingsState | undefined {

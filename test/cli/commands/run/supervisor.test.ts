@@ -23,6 +23,9 @@ async function play(onChange, steps: string): Promise<string> {
     fallbacks: async () => ({ snapshots: [] }),
     start: async () => ({ defers: false }),
     watch() {},
+    keepOpen: () => () => {},
+    causeOfLapse: async () => 'change',
+    endRetreat() {},
     take: ({ wanted }) =>
       new Promise((resolve) => {
         actions.admit = () => resolve({ change: wanted(), turn })
@@ -40,7 +43,8 @@ async function play(onChange, steps: string): Promise<string> {
           report() {},
           sourceOf: (environment) => environment,
           keep() {},
-          onCrashed() {},
+          onHealth() {},
+          replace: (next) => supervisor.replace(next),
           onRejected: note('fails'),
         })
   const supervisor = new Supervisor({
