@@ -14,10 +14,13 @@ import type { StoreCalls } from '../concurrency/index.js'
 import { isOutage, keepReloading } from '../live/reloads.js'
 import type { Objection } from '../rollout/report-tracker.js'
 import type { Reporter } from '../rollout/reporter.js'
+import { stateOf } from '../rollout/state/instance-report.js'
 import { UnreadableValueError } from '../values.js'
+import { findChangeRevision } from './change-revision.js'
 import { hasLostHistory, type ReadAt } from './lost-history.js'
 import {
   emptyPrefixes,
+  hasDeletions,
   hasSameContents,
   hasSettings,
   isSetting,
@@ -46,6 +49,8 @@ export interface LivePrefixesOptions {
   readonly cacheFile?: string | CacheStorage | undefined
   /** An accepted snapshot is cached only through {@link LivePrefixes.works} or `undecided`. */
   readonly awaitsVerdict?: boolean | undefined
+  /** Sets `changedAt` in the snapshots, which costs each load a further read. A reporter implies it. */
+  readonly datesChanges?: boolean | undefined
   /** Aborting cancels the first load, or closes. */
   readonly signal?: CancelSignal | undefined
   /** Returns a stored key as the user spells it. */
@@ -243,12 +248,19 @@ export class LivePrefixes {
   }
 
   #runSession(source: CancelSource, onInSync: () => void): Promise<unknown> {
-    const { calls, clock, prefixes, exact } = this.#options
+    const { calls, clock, prefixes, exact, reporter } = this.#options
+    const { datesChanges = reporter !== undefined } = this.#options
     const ranges = prefixes.map((key) =>
       exact ? { key, rangeEnd: keyAfter(key) } : prefixRange(toByteString(key)),
     )
     const readAt: ReadAt = async (key, revision) =>
       (await calls.range({ key, revision }, { signal: source })).kvs[0]
+    const dateLoad = (snapshot: PrefixSnapshot, known: PrefixSnapshot | undefined) =>
+      findChangeRevision(stateOf(snapshot), {
+        ranges,
+        read: (request) => calls.range(request, { signal: source }),
+        isThorough: known !== undefined && hasDeletions(known, snapshot),
+      })
     let delivered = 0
     const deliver = async (snapshot: PrefixSnapshot): Promise<void> => {
       const isLoad = delivered++ === 0
@@ -261,7 +273,13 @@ export class LivePrefixes {
       const proof =
         hasVanished && isLoad ? await hasLostHistory(known, snapshot.revision, readAt) : undefined
       const isLost = hasVanished && (proof ?? this.#rejected?.isLoss ?? false)
-      await this.#turns.run(() => this.#offer(snapshot, isLost, isLoad))
+      let dated = snapshot
+      if (datesChanges) {
+        // After the load, each snapshot is at the revision of an event.
+        const changedAt = isLoad ? await dateLoad(snapshot, known) : snapshot.revision
+        dated = { ...snapshot, changedAt }
+      }
+      await this.#turns.run(() => this.#offer(dated, isLost, isLoad))
     }
     return new PrefixesSession({
       calls,

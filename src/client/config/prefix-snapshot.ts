@@ -12,6 +12,8 @@ export interface PrefixEntry {
 /** The keys of several prefixes at one revision. */
 export interface PrefixSnapshot {
   readonly revision: number
+  /** The revision of the last put or deletion in the prefixes, if it is known. */
+  readonly changedAt?: number | undefined
   readonly fromCache: boolean
   /** One layer per prefix, each sorted by key. */
   readonly layers: readonly (readonly PrefixEntry[])[]
@@ -28,6 +30,11 @@ export function hasSameContents(a: PrefixSnapshot, b: PrefixSnapshot): boolean {
     const other = b.layers[index]
     return layer.length === other?.length && layer.every((entry, at) => isSame(entry, other[at]))
   })
+}
+
+export function hasDeletions(before: PrefixSnapshot, after: PrefixSnapshot): boolean {
+  const keys = new Set(after.layers.flat().map(({ key }) => toByteString(key)))
+  return before.layers.flat().some(({ key }) => !keys.has(toByteString(key)))
 }
 
 export function hasSettings({ layers }: PrefixSnapshot): boolean {

@@ -36,6 +36,7 @@ import {
   SingleStreamWatch,
   type StoreCalls,
 } from '../concurrency/index.js'
+import { findChangeRevision } from '../config/change-revision.js'
 import {
   folderOf,
   hasSameContents,
@@ -266,21 +267,27 @@ export class FleetKeys {
     reading: Reading,
     signal: CancelSignal,
   ): Promise<PrefixSnapshot | undefined> {
-    const { calls } = this.#options
+    const { calls, prefixes } = this.#options
     const isKept = (revision: number): Promise<boolean> =>
       calls.range({ key: this.#key(recordName), countOnly: true, revision }, { signal }).then(
         () => true,
         (error: unknown) => (hasCode(error, 'compacted') ? false : Promise.reject(error)),
       )
     let [lost, kept] = [state.revision, reading.revision]
-    if (await isKept(lost)) return this.#snapshotAt(state, signal)
+    if (await isKept(lost)) kept = lost
     while (kept - lost > 1) {
       const middle = Math.floor((lost + kept) / 2)
       if (await isKept(middle)) kept = middle
       else lost = middle
     }
     const snapshot = await this.#snapshotAt({ ...state, revision: kept }, signal)
-    return snapshot && { ...snapshot, revision: state.revision }
+    if (snapshot === undefined) return undefined
+    const changedAt = await findChangeRevision(state, {
+      ranges: prefixes.map((prefix) => rangeOf(prefix)),
+      read: (request) => calls.range(request, { signal }),
+      isThorough: false,
+    })
+    return { ...snapshot, revision: state.revision, changedAt }
   }
 
   /** Returns undefined if the revision is compacted, or has other marks, as in another history. */

@@ -140,10 +140,12 @@ export class ReportTracker {
   #noteChanges(snapshot: PrefixSnapshot, previous: PrefixSnapshot | undefined): void {
     const [now, before] = [entriesOf(snapshot), entriesOf(previous)]
     const changedAt = new Map<ByteString, number>()
+    const { changedAt: lastChange = 0 } = snapshot
+    const deletedAt = lastChange > (previous?.revision ?? 0) ? lastChange : snapshot.revision
     const baselines = [...new Set([this.#accepted, this.#worked])]
     for (const key of [now, ...baselines.map(entriesOf)].flatMap((each) => [...each.keys()])) {
       const known = hasSameValue(now.get(key), before.get(key)) && this.#changedAt.get(key)
-      changedAt.set(key, known || (now.get(key)?.modRevision ?? snapshot.revision))
+      changedAt.set(key, known || (now.get(key)?.modRevision ?? deletedAt))
     }
     this.#changedAt = changedAt
   }

@@ -1,5 +1,6 @@
 import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
+import { changeRevisionOf } from '../config/change-revision.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { Checkup } from './checkup.js'
 import type { Probe } from './readiness.js'
@@ -147,7 +148,9 @@ export class Rolling<Values extends object> {
     this.#turn = turn
     const why = verdict ? `are rejected (${verdict.reason})` : 'are being tried on another instance'
     if (defers && fallback) {
-      report(`starting with revision ${sourceOf(fallback).revision}: the stored values ${why}`)
+      report(
+        `starting with revision ${changeRevisionOf(sourceOf(fallback))}: the stored values ${why}`,
+      )
       if (verdict) onRejected(stored, verdict.reason, sourceOf(fallback))
       this.#fallbacks = this.#otherThan(offered)
       this.#skipped = { values: offered, isRejected: verdict !== undefined }
@@ -321,6 +324,17 @@ export class Rolling<Values extends object> {
     })
   }
 
+  /** The values that have worked, other than those that the program has. */
+  get alternatives(): Values[] {
+    return this.#otherThan(this.#run.values)
+  }
+
+  /** The probe cannot be run, so this start says nothing about its values. */
+  abandon(): void {
+    this.#giveUpTurn()
+    this.#end(this.#run)
+  }
+
   /** This process has been asked to stop. */
   stop(): void {
     const { rollout, identity, sourceOf } = this.#options
@@ -415,7 +429,7 @@ export class Rolling<Values extends object> {
   #reject(run: Run<Values>, reason: string, fallback: Values | undefined): void {
     const { rollout, identity, sourceOf, report, onRejected } = this.#options
     const source = sourceOf(run.values)
-    report(`rejecting revision ${source.revision}: ${reason}`)
+    report(`rejecting revision ${changeRevisionOf(source)}: ${reason}`)
     onRejected(source, reason, fallback && sourceOf(fallback))
     // Neither is a failure with the only values.
     if (!(fallback || this.#hasLostFallback) || !this.#isSuspect(run)) return
@@ -426,7 +440,9 @@ export class Rolling<Values extends object> {
 
   #returnTo(values: Values, from: Run<Values>): Values {
     const { report, sourceOf } = this.#options
-    report(`returning to the last good environment, of revision ${sourceOf(values).revision}`)
+    report(
+      `returning to the last good environment, of revision ${changeRevisionOf(sourceOf(values))}`,
+    )
     const left = from.left ?? from.values
     return this.#replaceRun({ values, left, isTrial: false, isRetrial: false })
   }

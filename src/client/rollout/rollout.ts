@@ -13,6 +13,7 @@ import {
   Retries,
   Session,
 } from '../concurrency/index.js'
+import { lastPutOf } from '../config/change-revision.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import {
   type ChangeReading,
@@ -138,7 +139,7 @@ export class Rollout {
           if (find(state)) continue
           const snapshot = await this.#keys.recover(state, reading, signal)
           if (snapshot) snapshots.push(snapshot)
-          else lostRevision ??= state.revision
+          else lostRevision ??= lastPutOf(state)
         }
         const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
         const rankOf = ({ revision }: PrefixSnapshot) => (revision < failedAt ? revision : 0)

@@ -1,6 +1,7 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
+import { changeRevisionOf } from '../../../client/config/change-revision.js'
 import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
@@ -161,7 +162,7 @@ export class Instance {
       },
       onFailed: (environment, reason) => {
         const snapshot = sourceOf(environment)
-        if (needsVerdict) report(`rejecting revision ${snapshot.revision}: ${reason}`)
+        if (needsVerdict) report(`rejecting revision ${changeRevisionOf(snapshot)}: ${reason}`)
         live?.failed(snapshot, { reason })
       },
     })
@@ -172,6 +173,7 @@ export class Instance {
         prefixes: prefixes.map((prefix) => Buffer.from(prefix)),
         required: required.map((prefix) => Buffer.from(prefix)),
         keepsLastKeys: true,
+        datesChanges: needsVerdict,
         cacheFile: cache,
         signal,
         reporter,
@@ -196,8 +198,9 @@ export class Instance {
       signal.throwIfAborted()
       const { snapshot } = live
       if (snapshot.fromCache)
-        report(`starting from the cache file, at revision ${snapshot.revision}`)
-      else if (live.error !== undefined) report(`starting with revision ${snapshot.revision}`)
+        report(`starting from the cache file, at revision ${changeRevisionOf(snapshot)}`)
+      else if (live.error !== undefined)
+        report(`starting with revision ${changeRevisionOf(snapshot)}`)
       for (const layer of layersOf(snapshot, prefixes)) warnAbout(layer, options, warn)
       const isStored = !snapshot.fromCache && live.error === undefined
       const first = await rolling?.start(offered, isStored, live.kept, signal)
@@ -235,7 +238,9 @@ function environmentsOf(
     try {
       return environmentOf(snapshot)
     } catch (error) {
-      const source = snapshot.fromCache ? 'the cache file' : `revision ${snapshot.revision}`
+      const source = snapshot.fromCache
+        ? 'the cache file'
+        : `revision ${changeRevisionOf(snapshot)}`
       warn(`${source} cannot serve as a fallback: ${messageOf(error)}`)
       return undefined
     }

@@ -1,0 +1,63 @@
+// Finds the revision of the change that made the settings what they are. They may be read much later.
+
+import { hasCode } from '../../base/errors/errors.js'
+import type { RangeRequest } from '../../wire/index.js'
+import type { KeyRange } from '../keys.js'
+import { type SettingsState, stateOf } from '../rollout/state/instance-report.js'
+import type { PrefixSnapshot } from './prefix-snapshot.js'
+
+export interface ChangeSearch {
+  /** One per mark of the state. */
+  readonly ranges: readonly KeyRange[]
+  read(request: Partial<RangeRequest>): Promise<{ readonly count: number }>
+  /** Also searches if the last put is compacted, which takes a read per bit of the revision. */
+  readonly isThorough: boolean
+}
+
+/** The revision by which messages name a snapshot. */
+export function changeRevisionOf(snapshot: PrefixSnapshot): number {
+  return snapshot.changedAt ?? lastPutOf(stateOf(snapshot))
+}
+
+/** Without keys, it returns the revision of the read. */
+export function lastPutOf({ revision, marks }: SettingsState): number {
+  return Math.max(...marks.map(({ modRevision }) => modRevision)) || revision
+}
+
+/**
+ * A deletion leaves no revision in the keys, so this counts them in the history. From the last put
+ * on, the contents are the same wherever the count is. Returns undefined if that cannot be read.
+ */
+export async function findChangeRevision(
+  state: SettingsState,
+  { ranges, read, isThorough }: ChangeSearch,
+): Promise<number | undefined> {
+  const compareAt = async (revision: number): Promise<'same' | 'other' | 'compacted'> => {
+    try {
+      const counts = await Promise.all(
+        ranges.map((range) => read({ ...range, revision, countOnly: true })),
+      )
+      return counts.every(({ count }, at) => count === state.marks[at]?.keys) ? 'same' : 'other'
+    } catch (error) {
+      if (hasCode(error, 'compacted')) return 'compacted'
+      throw error
+    }
+  }
+  let [before, since] = [lastPutOf(state), state.revision]
+  if (before >= since) return state.marks.some(({ keys }) => keys > 0) ? since : undefined
+  try {
+    let found = await compareAt(before)
+    if (found === 'same') return before
+    if (found === 'compacted' && !isThorough) return undefined
+    while (since - before > 1) {
+      const middle = Math.floor((before + since) / 2)
+      const result = await compareAt(middle)
+      if (result === 'same') since = middle
+      else [before, found] = [middle, result]
+    }
+    return found === 'other' ? since : undefined
+  } catch {
+    // Only messages depend on the result.
+    return undefined
+  }
+}
