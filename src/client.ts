@@ -47,6 +47,7 @@ export type {
   RevisionInfo,
   RollbackOptions,
   RollbackResult,
+  RollingConfigOptions,
   ScanOptions,
   StandardSchema,
   StatusOptions,

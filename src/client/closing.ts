@@ -12,6 +12,7 @@ export class Closing {
   readonly #source = new CancelSource()
   readonly #pending = new Set<Promise<unknown>>()
   readonly #callbacks = new Set<Promise<unknown>>()
+  readonly #farewells = new Set<() => Promise<unknown>>()
   #finished: Promise<void> | undefined
 
   constructor(clock: Clock) {
@@ -51,6 +52,21 @@ export class Closing {
       throw error
     })
     return outcome
+  }
+
+  /**
+   * Adds work that needs more than revocations, and so precedes the closing. It must limit its own
+   * time. Returns the function that removes it.
+   */
+  addFarewell(farewell: () => Promise<unknown>): () => void {
+    this.#farewells.add(farewell)
+    return () => void this.#farewells.delete(farewell)
+  }
+
+  /** Calls `close` after the farewells, or at once if there are none. */
+  afterFarewells(close: () => Promise<void>): Promise<void> {
+    if (this.#farewells.size === 0) return close()
+    return Promise.allSettled([...this.#farewells].map((farewell) => farewell())).then(close)
   }
 
   /** Aborts {@link signal} and waits for nothing, as in a crash. */

@@ -78,11 +78,12 @@ export function connectClient(
     onRevoke: (revocation) => closing.waitFor(revocation),
   })
   const processRef = new ProcessRef()
-  const close = (): Promise<void> => {
+  const disconnect = (): Promise<void> => {
     store.allowOnlyRevocations()
     const reason = new MetastoreError('client-closed')
-    return processRef.during(closing.close(reason, async () => store.close()))
+    return closing.close(reason, async () => store.close())
   }
+  const close = (): Promise<void> => processRef.during(closing.afterFarewells(disconnect))
   return textClient({
     calls: withProcessRef(processRef, store),
     rpc: rpcWithProcessRef(processRef, store),

@@ -12,6 +12,7 @@ export { callsAs, readPages, type StoreCalls, Watch } from './concurrency/index.
 export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
 export { LivePrefixes } from './config/live-prefixes.js'
 export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'
+export type { RollingConfigOptions } from './config/rolling-options.js'
 export {
   type ConnectOptions,
   connect,

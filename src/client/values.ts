@@ -117,6 +117,12 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
     'a boolean or an array of prefixes',
     (value) => typeof value === 'boolean' || Array.isArray(value),
   ],
+  rolling: [
+    'a boolean or an object',
+    (value) => typeof value === 'boolean' || (typeof value === 'object' && value !== null),
+  ],
+  minReadyMs: ['a non-negative integer', (value) => isWhole(value, 0)],
+  ready: ['a function', (value) => typeof value === 'function'],
   reason: [
     `a well-formed string of at most ${maxReasonBytes} bytes`,
     (value) =>

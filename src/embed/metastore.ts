@@ -541,7 +541,8 @@ export class Metastore implements AsyncDisposable {
     this.#leaveClock()
     this.unref()
     const reason = new MetastoreError('server-stopped')
-    return this.#processRef.during(this.#closing.close(reason, () => this.#member.stop('close')))
+    const stop = () => this.#closing.close(reason, () => this.#member.stop('close'))
+    return this.#processRef.during(this.#closing.afterFarewells(stop))
   }
 
   /**

@@ -1,23 +1,26 @@
 import { isDeepStrictEqual } from 'node:util'
 import { quote } from '../../base/encoding/quoting.js'
-import { hasCode } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { emptyPrefixWarning } from '../../transfer/keys/index.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
-import { warn } from '../listeners.js'
 import type { LiveOptions } from '../live/live.js'
 import { LiveEmitter, notify, report } from '../live/live-emitter.js'
 import type { Objection } from '../rollout/report-tracker.js'
-import { objectionOf, Reporter } from '../rollout/reporter.js'
+import { type Identity, objectionOf, Reporter } from '../rollout/reporter.js'
 import { type StandardSchema, type Validator, validatorOf } from '../schema.js'
-import { checkOptions, textBytes, type UnreadableValueError } from '../values.js'
+import { checkOptions, textBytes, UnreadableValueError } from '../values.js'
 import { ChangeAttempt } from './change-attempt.js'
+import { changeRevisionOf } from './change-revision.js'
+import { type ConfigHost, processHost } from './config-host.js'
 import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
 import { LivePrefixes } from './live-prefixes.js'
 import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
+import { RollingConfig } from './rolling-config.js'
+import { type RollingConfigOptions, rollingOptionsOf } from './rolling-options.js'
 import { mismatchError, mismatchSummary } from './schema-mismatch.js'
 
-export interface ConfigOptions extends LiveOptions {
+export interface ConfigOptions<Value = unknown> extends LiveOptions {
   /**
    * Saves the last good configuration in this file, with mode 0600. A service starts from it if the
    * first load takes more than 2 s, finds no cluster, fails the schema or finds that the cluster
@@ -36,6 +39,12 @@ export interface ConfigOptions extends LiveOptions {
    * retried in the background.
    */
   readonly report?: string | undefined
+  /**
+   * Makes the instances that share `report` and the prefixes take a change in turns, one first and
+   * then a quarter at a time. A failed listener, a failing `ready` or two crashes reject it, and
+   * `value` returns to the last good object. Needs `report`.
+   */
+  readonly rolling?: boolean | RollingConfigOptions<Value> | undefined
 }
 
 /** What a `change` listener of a configuration receives. */
@@ -49,6 +58,7 @@ export interface ConfigChange<Value> {
 const listenerFailure: Objection = { reason: 'a change listener failed; see the log' }
 
 interface Validated<Value> {
+  readonly snapshot: PrefixSnapshot
   readonly settings: readonly Setting[]
   readonly input: unknown
   readonly value: Value
@@ -64,10 +74,11 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   readonly #validate: Validator<Value>
   #live: LivePrefixes | undefined
   #reporter: Reporter | undefined
+  #rolling: RollingConfig<Validated<Value>, Value> | undefined
   /** What a report says in place of a schema's messages. */
   readonly #objections = new WeakMap<Error, Objection>()
   #current: Validated<Value> | undefined
-  /** Becomes current together with its revision. */
+  /** Becomes current together with its revision, or in this instance's turn. */
   #staged: Validated<Value> | undefined
   #revision = 0
   /** What the listeners make of the current value. */
@@ -89,11 +100,14 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     context: ClientContext<unknown>,
     prefix: string | readonly string[],
     schema: StandardSchema<unknown, Value>,
-    options: ConfigOptions = {},
+    options: ConfigOptions<Value> = {},
+    host: ConfigHost = processHost,
   ): Promise<Config<Value>> {
-    checkOptions(options, 'cacheFile', 'required', 'report', 'signal', 'onError')
+    checkOptions(options, 'cacheFile', 'required', 'report', 'rolling', 'signal', 'onError')
     const { cacheFile, signal, onError } = options
-    const { calls, clock, processRef } = context.connection
+    const { calls, clock, closing, processRef } = context.connection
+    const { warn } = host
+    const turns = rollingOptionsOf(options.rolling, options.report)
     const prefixes = foldersOf(prefix)
     const required = requiredOf(options.required ?? false, prefixes)
     const config = new Config(context, prefixes, validatorOf(schema))
@@ -104,41 +118,59 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
         ? error
         : new KeyError(prefixes.join(', '), error, 'prefix')
     const stored = prefixes.map((each) => context.keys.encode(each))
-    const reporter = reporterOf(context, options.report, stored)
+    const place = placeOf(context, options.report, stored, host)
+    const reporter = place?.reporter
+    const rolling = turns && place && config.#rollingOf(turns, place, host)
     config.#reporter = reporter
+    config.#rolling = rolling
+    let removeFarewell: (() => void) | undefined
+    let closedBy: unknown
     const tooWide = emptyPrefixWarning(stored)
     if (tooWide !== undefined) warn(tooWide)
     const opening = LivePrefixes.open({
       calls,
       clock,
-      cacheFile,
+      cacheFile: host.cache ?? cacheFile,
       signal,
       prefixes: stored,
       required: required.map((each) => context.keys.encode(each)),
       nameOf: (key) => context.keys.decode(key),
-      accept: (snapshot) => config.#stage(snapshot),
+      accept: async (snapshot) => {
+        config.#staged = await config.#validated(snapshot, config.#staged)
+        rolling?.offer(config.#staged)
+      },
+      standIns: async () => (await rolling?.standIns()) ?? [],
       reporter,
       awaitsVerdict: true,
       onCurrent: (snapshot, live) => {
         reporter?.accept(snapshot)
-        config.#publish(snapshot, live)
+        if (rolling) config.#updateRevision()
+        else config.#follow(snapshot, live)
       },
       onRejected: (error, snapshot) => {
         reporter?.reject(snapshot, config.#objectionTo(error))
+        rolling?.withdraw()
         report(config, explain(error))
       },
       onWarning: warn,
       onError: (error) => report(config, explain(error)),
       onSync: (inSync) => notify(config, 'sync', inSync),
-      onClose: () => {
+      onClose: (reason) => {
+        closedBy = reason ?? new MetastoreError('client-closed')
         config.stopped()
-        void reporter?.close()
+        void Promise.all([rolling?.close(), reporter?.close()]).then(removeFarewell)
       },
     })
     config.#live = await processRef.during(opening).catch((error: unknown) => {
       throw signal?.aborted ? error : explain(error)
     })
-    return config
+    if (rolling === undefined) return config
+    // An attempt whose lease is only revoked would count as a crash.
+    if (closedBy === undefined) removeFarewell = closing?.addFarewell(() => config.close())
+    await processRef.during(rolling.start(config.#live))
+    if (closedBy === undefined) return config
+    await config.close()
+    throw closedBy
   }
 
   /** The last valid object. It is frozen, and is replaced only when its contents change. */
@@ -146,7 +178,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     return this.#current?.value as Value
   }
 
-  /** The revision at which `value` was read. It decreases if the cluster is restored. */
+  /** The revision at which `value` was read. It decreases after a restore, or a return with `rolling`. */
   get revision(): number {
     return this.#revision
   }
@@ -159,9 +191,9 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     return this.#live?.inSync ?? false
   }
 
-  /** Why the stored configuration is rejected, for as long as `value` is an older one. */
+  /** Why the stored configuration is rejected, for as long as `value` is an older one. With `rolling`, also why the fleet rejects it. */
   get error(): UnreadableValueError | undefined {
-    return this.#live?.error as UnreadableValueError | undefined
+    return (this.#live?.error ?? this.#rolling?.error) as UnreadableValueError | undefined
   }
 
   /**
@@ -169,22 +201,69 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
    * readable. Idempotent.
    */
   async close(): Promise<void> {
+    const { processRef } = this.#context.connection
     await this.#live?.close()
-    if (this.#reporter) await this.#context.connection.processRef.during(this.#reporter.close())
+    if (this.#reporter === undefined) return
+    await processRef.during(Promise.all([this.#rolling?.close(), this.#reporter.close()]))
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
 
-  async #stage(snapshot: PrefixSnapshot): Promise<void> {
-    const current = this.#current
+  #rollingOf(
+    { minReadyMs, ready }: RollingConfigOptions<Value>,
+    place: Place,
+    host: ConfigHost,
+  ): RollingConfig<Validated<Value>, Value> {
+    const { calls, clock } = this.#context.connection
+    const name = this.#prefixes.join(', ')
+    return new RollingConfig<Validated<Value>, Value>({
+      ...place,
+      calls,
+      clock,
+      host,
+      minReadyMs,
+      ready,
+      isSame: (a, b) => isDeepStrictEqual(a.input, b.input),
+      fallbackOf: (snapshot) =>
+        this.#validated(snapshot, this.#staged).catch((error: unknown) => {
+          const source = snapshot.fromCache
+            ? 'the cache file'
+            : `revision ${changeRevisionOf(snapshot)}`
+          host.warn(`${source} cannot serve as a fallback: ${messageOf(error)}`)
+          return undefined
+        }),
+      value: () => this.value,
+      publish: (next, onVerdict) => {
+        const previous = this.#current
+        if (!isDeepStrictEqual(next.input, previous?.input))
+          this.#current = { ...next, value: frozenCopy(next.value, previous?.value) as Value }
+        this.#updateRevision()
+        if (!this.#announce(previous, onVerdict)) onVerdict(true)
+      },
+      errorOf: (snapshot, reason) => {
+        const revision = changeRevisionOf(snapshot)
+        return new UnreadableValueError(
+          name,
+          revision,
+          `revision ${revision} is rejected: ${reason}`,
+        )
+      },
+      onError: (error) => report(this, error),
+    })
+  }
+
+  /** @throws UnreadableValueError */
+  async #validated(
+    snapshot: PrefixSnapshot,
+    current: Validated<Value> | undefined,
+  ): Promise<Validated<Value>> {
     const layers = settingsOf(snapshot, this.#prefixes, this.#context.keys)
     const settings = layers.flat()
     const input = mergeSettings(layers)
     if (current !== undefined && isDeepStrictEqual(input, current.input)) {
-      this.#staged = { ...current, settings }
-      return
+      return { ...current, snapshot, settings }
     }
     const result = await this.#validate(input)
     if (result.issues) {
@@ -201,7 +280,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       this.#objections.set(error, { key: stored, reason })
       throw error
     }
-    this.#staged = { settings, input, value: frozenCopy(result.value, current?.value) as Value }
+    return { snapshot, settings, input, value: frozenCopy(result.value, current?.value) as Value }
   }
 
   #objectionTo(error: unknown): Objection {
@@ -209,40 +288,58 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     return this.#objections.get(error as Error) ?? objectionOf(error, (key) => keys.encode(key))
   }
 
-  #publish(snapshot: PrefixSnapshot, live: LivePrefixes): void {
-    const { revision } = snapshot
+  #follow(snapshot: PrefixSnapshot, live: LivePrefixes): void {
     const previous = this.#current
     this.#current = this.#staged
-    this.#revision = revision
+    this.#revision = snapshot.revision
     const judge = (works: boolean): void =>
       works ? live.works(snapshot) : live.failed(snapshot, listenerFailure, this.#attempt)
-    if (previous === undefined || Object.is(previous.value, this.value)) {
-      this.#attempt.reportTo(judge)
-    } else {
-      this.#attempt.reportTo(undefined)
-      this.#attempt = new ChangeAttempt(judge)
-      const change = { value: this.value, previous: previous.value, revision }
-      const calls = this.rawListeners('change').map((listener) => () => listener(change))
-      this.#attempt.run(calls, (error) => report(this, error))
-    }
+    if (!this.#announce(previous, judge)) this.#attempt.reportTo(judge)
     if (!this.#attempt.hasVerdict) live.undecided(snapshot, this.#attempt)
+  }
+
+  /** With `rolling`, the revision follows the store for as long as that gives the same object. */
+  #updateRevision(): void {
+    const [current, staged] = [this.#current, this.#staged]
+    const stored = this.#live?.snapshot
+    if (current === undefined || staged === undefined || stored === undefined) return
+    const isStored = isDeepStrictEqual(current.input, staged.input)
+    if (isStored) this.#current = { ...current, snapshot: stored }
+    this.#revision = (isStored ? stored : current.snapshot).revision
+  }
+
+  /** Calls the `change` listeners. Returns false if the object is the first, or the same. */
+  #announce(previous: Validated<Value> | undefined, onVerdict: (works: boolean) => void): boolean {
+    if (previous === undefined || Object.is(previous.value, this.value)) return false
+    this.#attempt.reportTo(undefined)
+    this.#attempt = new ChangeAttempt(onVerdict)
+    const change = { value: this.value, previous: previous.value, revision: this.#revision }
+    const calls = this.rawListeners('change').map((listener) => () => listener(change))
+    this.#attempt.run(calls, (error) => report(this, error))
+    return true
   }
 }
 
-function reporterOf(
+/** Where an instance reports. The prefixes are the stored ones. */
+interface Place {
+  readonly identity: Identity
+  readonly under: string
+  readonly prefixes: readonly string[]
+  readonly reporter: Reporter
+}
+
+function placeOf(
   { connection, keys }: ClientContext<unknown>,
   prefix: string | undefined,
   watched: readonly Buffer[],
-): Reporter | undefined {
+  host: ConfigHost,
+): Place | undefined {
   if (prefix === undefined) return undefined
   textBytes(prefix, 'report')
-  return new Reporter({
-    connection,
-    under: keys.encode(prefix).toString(),
-    prefixes: watched.map(String),
-    optionName: 'report',
-    onWarning: warn,
-  })
+  const under = keys.encode(prefix).toString()
+  const place = { identity: host.newIdentity(), under, prefixes: watched.map(String) }
+  const options = { ...place, connection, optionName: 'report', onWarning: host.warn }
+  return { ...place, reporter: new Reporter(options) }
 }
 
 function requiredOf(required: boolean | readonly string[], prefixes: string[]): string[] {

@@ -10,13 +10,13 @@ import { type ReportEntry, readReports } from './state/survey.js'
  */
 export function loneFleetCheck(
   calls: StoreCalls,
-  under: string | undefined,
+  under: string,
   prefixes: readonly string[],
   warn: (message: string) => void,
 ): () => void {
   let isDone = false
   return () => {
-    if (isDone || under === undefined) return
+    if (isDone) return
     isDone = true
     // The reporter warns if the prefix is out of reach.
     void findLoneFleets(calls, under, prefixes).then(

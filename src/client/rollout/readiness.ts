@@ -28,6 +28,8 @@ export type Readiness<Values> = (
 export interface ReadinessOptions<Values> {
   readonly clock: Clock
   readonly probe: Probe<Values> | undefined
+  /** What a reason calls the probe. Defaults to `--ready`. */
+  readonly probeName?: string | undefined
   /** How long the program must stay ready. */
   readonly minReadyMs?: number | undefined
   readonly timeoutMs: number | undefined
@@ -50,7 +52,7 @@ export function readinessOf<Values>(options: ReadinessOptions<Values>): Readines
   return async (values, signal, onOverdue) => {
     let last: ProbeError | undefined
     let readySinceMs: number | undefined
-    let problem = `--ready did not succeed within ${timeoutMs / 1000} s`
+    let problem = `${options.probeName ?? '--ready'} did not succeed within ${timeoutMs / 1000} s`
     let hasTimedOut = false
     let isOverdue = false
     let lapses = 0

@@ -36,7 +36,7 @@ export interface RollingOptions<Values> {
   isSame(a: Values, b: Values): boolean
   sourceOf(values: Values): PrefixSnapshot
   /** Returns undefined if the snapshot is unusable. */
-  fallbackOf(snapshot: PrefixSnapshot): Values | undefined
+  fallbackOf(snapshot: PrefixSnapshot): Values | undefined | Promise<Values | undefined>
   /** Caches what has worked last, and what to return to if that fails after all. */
   keep(newest: PrefixSnapshot, earlier: PrefixSnapshot | undefined): void
   /** The program has exited or become unhealthy after it was ready, or is healthy again. */
@@ -44,6 +44,8 @@ export interface RollingOptions<Values> {
   /** The instance rejects the snapshot, and compares it with `good` to find the cause. */
   onRejected(snapshot: PrefixSnapshot, reason: string, good: PrefixSnapshot | undefined): void
   onLifted(): void
+  /** Receives the reason why the fleet rejects a wanted change, and undefined if it does not. */
+  onVerdict?(snapshot: PrefixSnapshot, reason: string | undefined): void
 }
 
 /** One start of the program. */
@@ -136,12 +138,12 @@ export class Rolling<Values extends object> {
     const { rollout, sourceOf, report, onRejected } = this.#options
     this.#run = { values: offered, isTrial: isStored, isRetrial: false }
     if (!isStored) {
-      this.#adopt({ snapshots: cached, good: cached.at(-1) })
+      await this.#adopt({ snapshots: cached, good: cached.at(-1) })
       return offered
     }
     const stored = sourceOf(offered)
     const known = await rollout.fallbacks(stored, cached, signal)
-    this.#adopt(known)
+    await this.#adopt(known)
     this.#hasLostFallback = known.lostRevision !== undefined
     const [fallback] = this.#otherThan(offered)
     const { defers, verdict, turn } = await rollout.start(stored, fallback !== undefined, signal)
@@ -520,17 +522,19 @@ export class Rolling<Values extends object> {
     this.#record = undefined
   }
 
-  #adopt({ snapshots, good }: Fallbacks): void {
+  async #adopt({ snapshots, good }: Fallbacks): Promise<void> {
     const { fallbackOf } = this.#options
-    const usable = new Map(snapshots.map((each) => [each, fallbackOf(each)]))
+    const usable = new Map<PrefixSnapshot, Values | undefined>()
+    for (const each of snapshots) usable.set(each, await fallbackOf(each))
     this.#fallbacks = [...usable.values()].flatMap((each) => each ?? [])
-    this.#good = good && (usable.has(good) ? usable.get(good) : fallbackOf(good))
+    this.#good = good && (usable.has(good) ? usable.get(good) : await fallbackOf(good))
   }
 
   #hold(change: Values, verdict: Verdict | undefined, wake: () => void): void {
     const { sourceOf, report, onRejected, onLifted } = this.#options
     const wasHeld = this.#held?.change === change
     this.#held = verdict && { change, wake }
+    this.#options.onVerdict?.(sourceOf(change), verdict?.reason)
     if (verdict === undefined) {
       // The stored values now come in a turn, which records the attempt.
       this.#skipped = undefined

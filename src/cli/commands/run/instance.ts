@@ -5,12 +5,10 @@ import { changeRevisionOf } from '../../../client/config/change-revision.js'
 import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
-import { loneFleetCheck } from '../../../client/rollout/lone-fleet.js'
-import { type Probe, patienceOf, readinessOf } from '../../../client/rollout/readiness.js'
+import { Membership } from '../../../client/rollout/membership.js'
+import { type Probe, readinessOf } from '../../../client/rollout/readiness.js'
 import type { Objection } from '../../../client/rollout/report-tracker.js'
 import { type Identity, objectionOf } from '../../../client/rollout/reporter.js'
-import { Rolling } from '../../../client/rollout/rolling.js'
-import { Rollout } from '../../../client/rollout/rollout.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import {
@@ -106,36 +104,34 @@ export class Instance {
     const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, warn)
     let live: LivePrefixes | undefined
     const reporter = reporterOf(under, calls, { prefixes }, stderr, { clock, identity })
-    const newest = (snapshot: PrefixSnapshot) => live?.newest(snapshot) ?? snapshot
-    const rollout =
+    const member: Membership<Environment> | undefined =
       onChange === 'rolling' && under !== undefined
-        ? new Rollout({ calls, clock, identity, under, prefixes, newest, onWarning: warn })
+        ? new Membership<Environment>({
+            calls,
+            clock,
+            identity,
+            under,
+            prefixes,
+            reporter,
+            report,
+            probe,
+            timeoutMs: readyTimeoutMs,
+            minReadyMs,
+            live: () => live,
+            replace: (next) => supervisor.replace(next),
+            onStalled: () => supervisor.apply(),
+            isSame: (a, b) => changedNames(a, b).length === 0,
+            sourceOf,
+            fallbackOf,
+            onWarning: warn,
+          })
         : undefined
-    const rolling: Rolling<Environment> | undefined =
-      rollout &&
-      new Rolling<Environment>({
-        clock,
-        identity,
-        rollout,
-        report,
-        probe,
-        patienceMs: patienceOf({ timeoutMs: readyTimeoutMs, minReadyMs }),
-        replace: (next) => supervisor.replace(next),
-        onStalled: () => supervisor.apply(),
-        isSame: (a, b) => changedNames(a, b).length === 0,
-        sourceOf,
-        fallbackOf,
-        keep: (snapshot, earlier) => live?.keepBoth(snapshot, earlier),
-        onHealth: (healthy) => (healthy ? reporter?.run(healthy) : reporter?.stop()),
-        onRejected: (snapshot, reason, good) => reporter?.fail(snapshot, { reason }, good),
-        onLifted: () => reporter?.retry(),
-      })
+    const rolling = member?.rolling
     const { signal } = this.#loading
     let offered: Environment = new Map()
     const needsVerdict = (reporter ?? cache ?? probe ?? minReadyMs) !== undefined
     // Without an action, a change is meant for the next start, which may fall in an outage.
     let cachesUntried = false
-    const checkFleets = loneFleetCheck(calls, rollout && under, prefixes, warn)
     const supervisor = new Supervisor({
       clock,
       onChange,
@@ -156,7 +152,7 @@ export class Instance {
       onRestart: () => reporter?.stop(),
       onApplied: (environment) => {
         live?.works(sourceOf(environment))
-        checkFleets()
+        member?.checkFleets()
         cachesUntried = onChange === 'none'
         if (cachesUntried) live?.keep(live.snapshot)
       },
@@ -182,7 +178,7 @@ export class Instance {
           offered = environmentOf(snapshot)
           supervisor.offer(offered)
         },
-        standIns: async () => (await rollout?.fallbacks(undefined, [], signal))?.snapshots ?? [],
+        standIns: async () => (await member?.standIns(signal)) ?? [],
         onCurrent: (snapshot) => {
           reporter?.accept(snapshot)
           if (cachesUntried) live?.keep(snapshot)
@@ -196,14 +192,8 @@ export class Instance {
         onError,
       })
       signal.throwIfAborted()
-      const { snapshot } = live
-      if (snapshot.fromCache)
-        report(`starting from the cache file, at revision ${changeRevisionOf(snapshot)}`)
-      else if (live.error !== undefined)
-        report(`starting with revision ${changeRevisionOf(snapshot)}`)
-      for (const layer of layersOf(snapshot, prefixes)) warnAbout(layer, options, warn)
-      const isStored = !snapshot.fromCache && live.error === undefined
-      const first = await rolling?.start(offered, isStored, live.kept, signal)
+      describeStart(live, this.#settings, report)
+      const first = await member?.start(live, offered, signal)
       signal.throwIfAborted()
       this.#started = supervisor
       const exited = supervisor.run(first)
@@ -214,8 +204,7 @@ export class Instance {
       if (this.#interruption === undefined) throw error
       return exitCodeOf(this.#interruption)
     } finally {
-      rolling?.end()
-      await Promise.all([live?.close(), reporter?.close(), rollout?.close()])
+      await Promise.all([member?.close(), live?.close(), reporter?.close()])
     }
   }
 }
@@ -246,6 +235,18 @@ function environmentsOf(
     }
   }
   return { environmentOf, sourceOf, fallbackOf }
+}
+
+function describeStart(
+  { snapshot, error }: LivePrefixes,
+  { prefixes, variables }: InstanceSettings,
+  report: (message: string) => void,
+): void {
+  const revision = changeRevisionOf(snapshot)
+  if (snapshot.fromCache) report(`starting from the cache file, at revision ${revision}`)
+  else if (error !== undefined) report(`starting with revision ${revision}`)
+  const warn = (message: string) => report(`warning: ${message}`)
+  for (const layer of layersOf(snapshot, prefixes)) warnAbout(layer, variables, warn)
 }
 
 function warnAbout(

@@ -1,8 +1,8 @@
 import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
+import { QuietPeriod } from '../../../client/config/quiet-period.js'
 import type { Readiness } from '../../../client/rollout/readiness.js'
 import type { Rolling } from '../../../client/rollout/rolling.js'
-import { QuietPeriod } from '../shared/quiet-period.js'
 
 export type Environment = ReadonlyMap<string, string>
 

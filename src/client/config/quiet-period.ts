@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../base/time/clock.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
 
 /** A burst of writes, such as an import in several transactions, counts as one change. */
 const quietPeriodMs = 500

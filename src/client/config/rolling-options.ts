@@ -1,0 +1,30 @@
+import { configurationError } from '../../base/errors/errors.js'
+import { checkOptions } from '../values.js'
+
+/** When an instance of a rolling `client.config` is ready, so that the next ones may follow. */
+export interface RollingConfigOptions<Value = unknown> {
+  /**
+   * How long the instance must stay healthy before the next ones get a change. Defaults to 0.
+   * Without `ready`, 3 s are added.
+   */
+  readonly minReadyMs?: number | undefined
+  /**
+   * Checks the service, which is using `value`. It fails by returning false, throwing or not
+   * finishing in time, when `signal` aborts. It is first called after `client.config` has resolved.
+   */
+  readonly ready?: ((value: Value, signal: AbortSignal) => unknown) | undefined
+}
+
+/** Returns undefined if the configuration does not take turns. */
+export function rollingOptionsOf<Value>(
+  rolling: boolean | RollingConfigOptions<Value> | undefined,
+  report: string | undefined,
+): RollingConfigOptions<Value> | undefined {
+  if (!rolling) return undefined
+  const options = rolling === true ? {} : rolling
+  checkOptions(options, 'minReadyMs', 'ready')
+  if (report !== undefined) return options
+  throw configurationError(
+    'rolling: needs the report option, under whose prefix the instances take turns',
+  )
+}
