@@ -1,165 +1,257 @@
 // Follows the health of one start of a program, and finds out whether a lapse is the fault of its values.
 
 import { CancelSource } from '../../base/async/cancel-signal.js'
-import { type Clock, pause } from '../../base/time/clock.js'
+import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import type { Mark } from './fleet-keys.js'
 import { keepProbing } from './health.js'
-import type { Probe, ProbeError } from './readiness.js'
+import type { ProbeError } from './readiness.js'
 import type { Rollout } from './rollout.js'
 import type { Cause } from './state/rollout-machine.js'
 
+/** For this long after a start, or after an outage, a failure is held against the values. */
+const probationMs = 60_000
 /** This many failed probes in a row are a lapse. */
 const lapseFailures = 2
-/** A lapse that lasts this long is sustained. */
-const sustainedMs = 4000
+/** A lapse is sustained if a probe fails that began this long after the first. */
+const sustainedMs = 5000
 const lookPauseMs = 1000
+const lapseReason = 'the program became unhealthy within a minute of its start'
 
-export interface CheckupOptions<Values> {
+export interface CheckupOptions {
   readonly clock: Clock
   readonly rollout: Rollout
-  readonly probe: Probe<Values> | undefined
-  readonly values: Values
+  readonly probe: ((signal: AbortSignal) => Promise<void>) | undefined
   /** How long a program may take to become ready, which it gets again after an outage. */
   readonly patienceMs: number
   source(): PrefixSnapshot
-  probeMs(): number
-  /** Whether a failure can still be held against the values. */
-  isOnTrial(): boolean
-  holdsLock(): boolean
+  /** Whether the values have yet to prove themselves, and there are others to return to. */
+  isUnproven(): boolean
   /** A lapse has begun on trial. */
-  onLapse(error: ProbeError | undefined): void
-  /** A probe has succeeded on trial. */
-  onHealthy(hadLapse: boolean): void
+  onLapse(error: ProbeError): void
+  onRecovered(): void
   /** The probes fail with the last good values too. */
   onOutage(): void
-  /** The program must leave these values. With `unknown`, it is the only one that does. */
+  /** The program must leave these values. Unless they are to blame, it is the only one that does. */
   onFailure(cause: Exclude<Cause, 'outage' | 'pending'>, reason: string): void
+  /** The program is ready, and has stayed healthy for its minute. */
+  onProven(): void
 }
 
-export class Checkup<Values> {
-  readonly #options: CheckupOptions<Values>
+export class Checkup {
+  readonly #options: CheckupOptions
+  readonly #startedMs: number
+  /** `due` is past the minute, but waits for the outcome of a failed probe. */
+  #probation: Timer | 'due' | undefined
   #probing: CancelSource | undefined
   #judging: CancelSource | undefined
   #mark: { readonly name: Mark; readonly source: CancelSource } | undefined
   #isReady = false
   #isQueued = false
   #isClosed = false
-  #failures = 0
   #isOutage = false
+  /** The failed probes in a row. It is undefined before the first result, and while none are run. */
+  #failures: number | undefined
+  /** When the last failed probe began. */
+  #failedAtMs: number
+  #probeMs = 0
+  #passedAfterMs: number | undefined
+  /** Why the start is overdue. */
+  #overdue: string | undefined
 
-  constructor(options: CheckupOptions<Values>) {
+  constructor(options: CheckupOptions) {
     this.#options = options
+    this.#startedMs = options.clock.nowMs()
+    this.#failedAtMs = this.#startedMs
+    this.#beginProbation()
   }
 
-  /** Whether the last probe has failed. */
-  get isFailing(): boolean {
-    return this.#failures > 0
+  get ageMs(): number {
+    return this.#options.clock.nowMs() - this.#startedMs
   }
 
-  /** Whether the program is in a lapse that no outage explains. */
-  get isSuspect(): boolean {
-    return this.#failures >= lapseFailures && !this.#isOutage
+  /** The age at which a probe first succeeded. */
+  get passedAfterMs(): number | undefined {
+    return this.#passedAfterMs
+  }
+
+  get isOnProbation(): boolean {
+    return this.#probation !== undefined
+  }
+
+  /** Whether a failure can still be held against the values. */
+  get isOnTrial(): boolean {
+    return this.isOnProbation && !this.#isClosed && this.#options.isUnproven()
   }
 
   get isOutage(): boolean {
     return this.#isOutage
   }
 
+  /**
+   * Whether the program is unhealthy, beyond one failed probe, and no outage explains that.
+   * @param usualMs how long a start may take
+   */
+  looksBad(usualMs: number): boolean {
+    if (this.#isOutage) return false
+    if (this.#passedAfterMs === undefined && !this.#isReady) return this.ageMs >= usualMs
+    return (this.#failures ?? 0) >= lapseFailures
+  }
+
+  /** Runs one probe for the readiness check. */
+  async probe(signal: AbortSignal): Promise<void> {
+    const startMs = this.#options.clock.nowMs()
+    try {
+      await this.#options.probe?.(signal)
+    } catch (error) {
+      this.#probed(startMs, error as ProbeError)
+      throw error
+    }
+    this.#probed(startMs, undefined)
+  }
+
+  /** Call in a turn, where an outage must be known before the start is overdue or is stopped. */
+  watchStart(): void {
+    if (this.#options.probe) this.#judge(0)
+  }
+
   /** The program has not become ready in time. */
   overdue(reason: string): void {
-    this.#judge(reason, 0)
+    this.#overdue = reason
+    if (!this.#isOutage) this.#judge(0)
   }
 
   ready(): void {
     if (!this.#isReady) this.#stopJudging()
     this.#isReady = true
-    this.update()
+    this.#update()
+    if (!this.isOnProbation) this.#options.onProven()
   }
 
   /** An instance that waits for a turn is a witness, and so tells the fleet of its health. */
   setQueued(isQueued: boolean): void {
     this.#isQueued = isQueued
-    this.update()
-  }
-
-  /** Call when the trial is over. */
-  update(): void {
-    const { probe, isOnTrial } = this.#options
-    const isNeeded = this.#isReady && !this.#isClosed && (this.#isQueued || isOnTrial())
-    if (!isNeeded) {
-      this.#probing?.abort(undefined)
-      this.#probing = undefined
-      this.#failures = 0
-    } else if (probe !== undefined && this.#probing === undefined) {
-      this.#probing = new CancelSource()
-      const onResult = (failures: number, error?: ProbeError) => this.#probed(failures, error)
-      void keepProbing({ ...this.#options, probe, onResult }, this.#probing)
-    }
-    this.#setMark(this.#neededMark())
+    this.#update()
   }
 
   close(): void {
     this.#isClosed = true
+    this.#cancelTimer()
     this.#stopJudging()
-    this.update()
+    this.#update()
   }
 
-  #probed(failures: number, error: ProbeError | undefined): void {
-    const { isOnTrial, onLapse, onHealthy } = this.#options
-    const hadLapse = this.#failures >= lapseFailures
-    this.#failures = failures
-    this.#setMark(this.#neededMark())
-    if (!isOnTrial()) return
-    if (failures === 0) {
-      this.#stopJudging()
-      onHealthy(hadLapse)
-    } else if (failures === lapseFailures) {
-      onLapse(error)
-      this.#judge('the program became unhealthy within a minute of its start', sustainedMs)
+  #beginProbation(): void {
+    this.#cancelTimer()
+    this.#probation = this.#options.clock.schedule(probationMs, () => {
+      this.#probation = 'due'
+      const isInDoubt = this.#isOutage || (this.#isReady && Boolean(this.#failures))
+      if (!isInDoubt || !this.isOnTrial) this.#endProbation()
+    })
+  }
+
+  #endProbation(): void {
+    this.#probation = undefined
+    if (this.#isReady) this.#options.onProven()
+    this.#update()
+  }
+
+  #cancelTimer(): void {
+    if (this.#probation !== 'due') this.#probation?.cancel()
+  }
+
+  #update(): void {
+    const { clock, probe } = this.#options
+    const isNeeded = !this.#isClosed && (this.#isQueued || this.isOnTrial)
+    if (this.#isReady && !isNeeded) {
+      this.#probing?.abort(undefined)
+      this.#probing = undefined
+      this.#failures = undefined
+    } else if (this.#isReady && probe !== undefined && this.#probing === undefined) {
+      this.#probing = new CancelSource()
+      const probeMs = (): number => this.#probeMs
+      void keepProbing({ clock, probe, probeMs, onResult: this.#probed }, this.#probing)
     }
-  }
-
-  #neededMark(): Mark | undefined {
-    const isOnTrial = this.#options.isOnTrial()
-    // Holding the turns would also hold up the change that it waits for, which may be the cure.
-    if (this.#isQueued && !this.#isClosed && !this.#isReady) return 'sick'
-    if (this.#isQueued && this.isFailing) return isOnTrial ? 'sick' : 'down'
-    return isOnTrial && this.#failures >= lapseFailures ? 'turns' : undefined
-  }
-
-  #setMark(name: Mark | undefined): void {
+    const name = this.#neededMark()
     if (name === this.#mark?.name) return
     this.#mark?.source.abort(undefined)
     this.#mark = name && { name, source: new CancelSource() }
     if (this.#mark) this.#options.rollout.mark(this.#mark.name, this.#mark.source)
   }
 
-  #judge(reason: string, afterMs: number): void {
-    const { clock, rollout, source, holdsLock, patienceMs, onOutage, onFailure } = this.#options
-    const signal = new CancelSource()
-    this.#judging = signal
-    const judge = async (): Promise<void> => {
-      for (let dueMs = clock.nowMs() + afterMs; ; await pause(clock, lookPauseMs, signal)) {
-        const isDue = clock.nowMs() >= dueMs
-        const cause = await rollout.causeOfLapse(source(), holdsLock(), isDue, signal)
-        if (signal.aborted) return
-        if (cause === 'outage') {
-          dueMs = clock.nowMs() + patienceMs
-          if (this.#isOutage) continue
-          this.#isOutage = true
-          onOutage()
-        } else if (cause === 'rejected' || (isDue && cause !== 'pending')) {
-          return onFailure(cause, reason)
-        }
+  #neededMark(): Mark | undefined {
+    const failures = this.#failures
+    if (!this.#isReady || failures === undefined) return undefined
+    if (!this.#isQueued) return this.isOnTrial && failures >= lapseFailures ? 'turns' : undefined
+    if (failures === 0) return 'up'
+    // Holding the turns would also hold up the change that it waits for, which may be the cure.
+    return this.isOnTrial ? undefined : 'down'
+  }
+
+  readonly #probed = (startMs: number, error: ProbeError | undefined): void => {
+    if (this.#isClosed) return
+    if (error) this.#failed(startMs, error)
+    else this.#passed(startMs)
+    this.#update()
+  }
+
+  #failed(startMs: number, error: ProbeError): void {
+    this.#failures = (this.#failures ?? 0) + 1
+    this.#failedAtMs = startMs
+    if (!this.#isReady || !this.isOnTrial) return
+    if (this.#failures === 1) this.#judge(startMs + sustainedMs)
+    if (this.#failures === lapseFailures) this.#options.onLapse(error)
+  }
+
+  #passed(startMs: number): void {
+    const hadLapse = (this.#failures ?? 0) >= lapseFailures
+    this.#failures = 0
+    this.#probeMs = this.#options.clock.nowMs() - startMs
+    this.#passedAfterMs ??= this.ageMs
+    if (!this.#isReady || !this.isOnTrial) return
+    this.#stopJudging()
+    if (hadLapse) this.#options.onRecovered()
+    if (this.#probation === 'due') this.#endProbation()
+  }
+
+  /** @param dueMs only a probe that begins from then on can lead to a verdict */
+  #judge(dueMs: number): void {
+    this.#judging?.abort(undefined)
+    this.#judging = new CancelSource()
+    void this.#keepJudging(dueMs, this.#judging)
+  }
+
+  async #keepJudging(dueMs: number, signal: CancelSource): Promise<void> {
+    const { clock, rollout, source, patienceMs, onOutage, onFailure } = this.#options
+    const reasonOf = (): string | undefined => {
+      if (this.#failures === 0) return undefined
+      if (!this.#isReady) return this.#overdue
+      return (this.#failures ?? 0) >= lapseFailures ? lapseReason : undefined
+    }
+    for (; !signal.aborted; await pause(clock, lookPauseMs, signal)) {
+      if (this.#failures === 0 || (this.#overdue === undefined && this.ageMs < lookPauseMs))
+        continue
+      const reason = reasonOf()
+      const isDue = reason !== undefined && this.#failedAtMs >= dueMs
+      const cause = await rollout.causeOfLapse(source(), isDue, signal)
+      if (signal.aborted) return
+      if (cause === 'pending') dueMs = Math.max(dueMs, clock.nowMs() + lookPauseMs)
+      else if (cause === 'outage') {
+        dueMs = clock.nowMs() + patienceMs
+        const isNews = !this.#isOutage
+        this.#isOutage = true
+        if (isNews) onOutage()
+      } else if (reason !== undefined && (isDue || cause === 'rejected')) {
+        return onFailure(cause, reason)
       }
     }
-    void judge()
   }
 
   #stopJudging(): void {
     this.#judging?.abort(undefined)
     this.#judging = undefined
+    // The time in an outage has shown nothing about the values.
+    if (this.#isOutage && !this.#isClosed) this.#beginProbation()
     this.#isOutage = false
   }
 }

@@ -4,8 +4,8 @@
 //   queue/LEASE  a lock, which the instances that need the change pass one by one
 //   turns/LEASE  an instance that is restarting, starting with an untried change or unhealthy with it; may name its host
 //   turns/ready-LEASE  an attempt whose program is ready, for the rest of its first minute
+//   up/LEASE     a queued instance whose probes succeed
 //   down/LEASE   an instance whose probes fail with the last good values
-//   sick/LEASE   a queued instance whose probes fail with other values
 //   retreat      the one unhealthy instance that is trying the last good values
 //   verdict      how many instances may restart at once for a change, which is 0 if it has failed
 //
@@ -45,7 +45,14 @@ import {
 } from '../config/prefix-snapshot.js'
 import { parseReport, type SettingsState, stateOf } from './state/instance-report.js'
 import { recordName, rolloutFolder } from './state/rollout-keys.js'
-import { advance, isSameState, swept, type Traffic, verdictOn } from './state/rollout-machine.js'
+import {
+  advance,
+  isSameState,
+  swept,
+  type Traffic,
+  verdictOn,
+  type Witnesses,
+} from './state/rollout-machine.js'
 import {
   encodeRecord,
   parseRecord,
@@ -59,8 +66,8 @@ const verdictTtlSeconds = 3600
 const maxListed = 16
 const format = currentFormat('rolloutVerdict')
 
-/** The folder of a leased key with which an instance says that it is unhealthy. */
-export type Mark = 'turns' | 'down' | 'sick'
+/** The folder of a leased key with which an instance tells the fleet of its health. */
+export type Mark = 'turns' | 'up' | 'down'
 
 export interface FleetOptions {
   readonly calls: StoreCalls
@@ -78,6 +85,7 @@ export interface Reading {
   /** Includes what follows from the other keys, and may not be stored yet. */
   readonly record: RolloutRecord
   readonly traffic: Omit<Traffic, 'width'>
+  readonly witnesses: Witnesses
   /** Those that the turns name. */
   readonly hosts: readonly string[]
   /** Absent if the key has a newer format, and must be left alone. */
@@ -127,12 +135,12 @@ export class FleetKeys {
       rangeOp({ ...rangeOf(`${this.#folder}turns/`), limit: maxListed }),
       rangeOp({ ...rangeOf(reportFolder), countOnly: true }),
       rangeOp({ ...rangeOf(`${reportFolder}.rollout/`), countOnly: true }),
-      ...[`turns/${readyPrefix}`, 'down/', 'sick/', 'retreat'].map((name) =>
+      ...[`turns/${readyPrefix}`, 'up/', 'down/', 'retreat'].map((name) =>
         rangeOp({ ...rangeOf(this.#folder + name), countOnly: true }),
       ),
     ]
     const { header, responses } = await calls.txn({ compare: [], success }, { signal })
-    const [record, verdict, queue, turns, all, own, ready, down, sick, retreat] = responses.map(
+    const [record, verdict, queue, turns, all, own, ready, up, down, retreat] = responses.map(
       (each) => each.responseRange,
     )
     const stored = this.#parse(record?.kvs[0])
@@ -143,11 +151,13 @@ export class FleetKeys {
       record: turns?.more ? known : swept(known, ids),
       traffic: {
         queued: queue?.count ?? 0,
-        down: down?.count ?? 0,
-        sick: sick?.count ?? 0,
-        isRetreating: Boolean(retreat?.count),
         turns: (turns?.count ?? 0) - (ready?.count ?? 0),
         reports: (all?.count ?? 0) - (own?.count ?? 0),
+      },
+      witnesses: {
+        up: up?.count ?? 0,
+        down: down?.count ?? 0,
+        isRetreating: Boolean(retreat?.count),
       },
       hosts: turns?.kvs.map(({ value }) => value.toString()) ?? [],
       stored,

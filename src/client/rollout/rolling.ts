@@ -1,30 +1,21 @@
 import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import { changeRevisionOf } from '../config/change-revision.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { Checkup } from './checkup.js'
+import { FallbackList, type FallbackOptions } from './fallback-list.js'
 import type { Probe } from './readiness.js'
 import type { Identity } from './reporter.js'
-import type { Fallbacks, Rollout, Turn } from './rollout.js'
-import { stateOf } from './state/instance-report.js'
-import { isInDoubt, newestAndOldest } from './state/rollout-machine.js'
-import {
-  type Attempt,
-  type RolloutRecord,
-  readyPrefix,
-  type Verdict,
-} from './state/rollout-record.js'
+import { Retreat } from './retreat.js'
+import type { Turn } from './rollout.js'
+import { type Attempt, readyPrefix, type Verdict } from './state/rollout-record.js'
 
-/** For this long after a start, a failure is held against the values. */
-const probationMs = 60_000
-const maxFallbacks = 4
-/** By how much the last good values may start more slowly than before, and still show that they work. */
-const retreatSlackMs = 3000
+/** By how much a start may be slower than the last one before it looks stuck. */
+const slackMs = 1000
 
-export interface RollingOptions<Values> {
+export interface RollingOptions<Values> extends FallbackOptions<Values> {
   readonly clock: Clock
   readonly identity: Identity
-  readonly rollout: Rollout
   readonly report: (message: string) => void
   readonly probe: Probe<Values> | undefined
   /** See `patienceOf`. */
@@ -33,12 +24,6 @@ export interface RollingOptions<Values> {
   replace(next: Values | undefined): void
   /** {@link Rolling.mayInterrupt} may have changed. */
   onStalled(): void
-  isSame(a: Values, b: Values): boolean
-  sourceOf(values: Values): PrefixSnapshot
-  /** Returns undefined if the snapshot is unusable. */
-  fallbackOf(snapshot: PrefixSnapshot): Values | undefined | Promise<Values | undefined>
-  /** Caches what has worked last, and what to return to if that fails after all. */
-  keep(newest: PrefixSnapshot, earlier: PrefixSnapshot | undefined): void
   /** The program has exited or become unhealthy after it was ready, or is healthy again. */
   onHealth(healthy: PrefixSnapshot | undefined): void
   /** The instance rejects the snapshot, and compares it with `good` to find the cause. */
@@ -56,71 +41,45 @@ interface Run<Values> {
   readonly isRetrial: boolean
   /** The values from which it has returned to a fallback. */
   readonly left?: Values
-  startedMs?: number
-  /** When its first probe succeeded. */
-  passedAfterMs?: number
+  /** Set once the program has started. */
+  checkup?: Checkup
   readyAfterMs?: number
-  probation?: Timer | undefined
-  /** Its minute is over, but its last probe has failed. */
-  isDue?: boolean
   /** A return that is not ready in time is left running. */
   isStalled?: boolean
-  checkup?: Checkup<Values>
   /** Withdraws the attempt that stays open for its first minute. */
   withdraw?: (() => void) | undefined
   hasEnded?: boolean
 }
 
-/** A return to the last good values without a verdict. If they are healthy at once, the change was at fault. */
-interface Retreat<Values> {
-  readonly from: Run<Values>
-  readonly reason: string
-  timer?: Timer
-  /** Set once they have failed too, which the fleet is told until it aborts. */
-  outage?: CancelSource
-}
-
 /** What a rolling instance starts, what it falls back on, and what it tells the fleet. */
 export class Rolling<Values extends object> {
   readonly #options: RollingOptions<Values>
-  /** What has worked here or in the fleet, newest first. */
-  #fallbacks: Values[] = []
-  /** The newest that has run for a minute, or finished a job. */
-  #good: Values | undefined
+  readonly #fallbacks: FallbackList<Values>
   /** The stored values that a start has passed over, which a new program version may need. */
   #skipped: { readonly values: Values; readonly isRejected: boolean } | undefined
   #run: Run<Values> = { values: {} as Values, isTrial: false, isRetrial: false }
-  /** Watches the record while there is a choice of fallbacks. */
-  #watch: CancelSource | undefined
-  #record: RolloutRecord | undefined
   #turn: Turn | undefined
   #hasTakenTurn = false
   /** The record says that the last good values fail on this host. */
   #isStranded = false
-  /** Other values have worked in the fleet, but cannot be read. */
-  #hasLostFallback = false
   /** Set while a rejection keeps the instance out of the queue. */
   #held: { readonly change: Values; readonly wake: () => void } | undefined
-  #retreat: Retreat<Values> | undefined
+  #retreat: Retreat | undefined
   /** How long the program last took to pass its first probe with these values. */
   readonly #startTimes = new WeakMap<Values, number>()
-  #probeMs = 0
   #lapses = 0
   /** The probe that the readiness check must use. */
   readonly probe: Probe<Values> | undefined
 
   constructor(options: RollingOptions<Values>) {
-    const { probe, clock } = options
     this.#options = options
+    this.#fallbacks = new FallbackList(options)
     this.probe =
-      probe &&
-      (async (values, signal) => {
-        const [run, startMs] = [this.#run, clock.nowMs()]
-        await probe(values, signal)
-        this.#probeMs = clock.nowMs() - startMs
-        if (run !== this.#run || run.hasEnded || run.startedMs === undefined) return
-        run.passedAfterMs ??= this.#ageMs()
-        this.#endRetreat(true)
+      options.probe &&
+      (async (_values, signal) => {
+        const run = this.#run
+        await run.checkup?.probe(signal)
+        if (!run.hasEnded) this.#endRetreat('passed')
       })
   }
 
@@ -138,13 +97,12 @@ export class Rolling<Values extends object> {
     const { rollout, sourceOf, report, onRejected } = this.#options
     this.#run = { values: offered, isTrial: isStored, isRetrial: false }
     if (!isStored) {
-      await this.#adopt({ snapshots: cached, good: cached.at(-1) })
+      await this.#fallbacks.adopt({ snapshots: cached, good: cached.at(-1) })
       return offered
     }
     const stored = sourceOf(offered)
     const known = await rollout.fallbacks(stored, cached, signal)
-    await this.#adopt(known)
-    this.#hasLostFallback = known.lostRevision !== undefined
+    await this.#fallbacks.adopt(known)
     const [fallback] = this.#otherThan(offered)
     const { defers, verdict, turn } = await rollout.start(stored, fallback !== undefined, signal)
     this.#turn = turn
@@ -154,7 +112,7 @@ export class Rolling<Values extends object> {
         `starting with revision ${changeRevisionOf(sourceOf(fallback))}: the stored values ${why}`,
       )
       if (verdict) onRejected(stored, verdict.reason, sourceOf(fallback))
-      this.#fallbacks = this.#otherThan(offered)
+      this.#fallbacks.remove(offered)
       this.#skipped = { values: offered, isRejected: verdict !== undefined }
       this.#run = { values: fallback, isTrial: false, isRetrial: false }
     } else if (verdict) {
@@ -201,7 +159,7 @@ export class Rolling<Values extends object> {
         rollout.note(change, { type: 'withdrawn', id: turn.attempt.id })
         return turn.end()
       }
-      this.#endRetreat(false)
+      this.#endRetreat()
       this.#turn = turn
       this.#hasTakenTurn = true
       this.#skipped = undefined
@@ -224,24 +182,11 @@ export class Rolling<Values extends object> {
   }
 
   started(): void {
-    const { clock, rollout } = this.#options
     const run = this.#run
-    if (this.#watch === undefined && this.#otherThan(run.values).length > 1) {
-      this.#watch = new CancelSource()
-      rollout.watch((record) => {
-        this.#record = record
-      }, this.#watch)
-    }
-    run.startedMs = clock.nowMs()
+    this.#fallbacks.started(run.values)
     run.checkup = this.#checkupOf(run)
-    run.probation = clock.schedule(probationMs, () => {
-      run.isDue = true
-      if (!run.checkup?.isFailing || !this.#isOnTrial(run)) this.#endProbation(run)
-    })
-    const usualMs = this.#startTimes.get(run.values)
-    if (this.#retreat === undefined || usualMs === undefined) return
-    this.#retreat.timer?.cancel()
-    this.#retreat.timer = clock.schedule(usualMs + retreatSlackMs, () => this.#retreatFails())
+    if (this.#turn && run.isTrial && run.checkup.isOnTrial) run.checkup.watchStart()
+    this.#retreat?.started(this.#startTimes.get(run.values))
   }
 
   /** The program is not ready in time. */
@@ -253,7 +198,7 @@ export class Rolling<Values extends object> {
     else if (run.left && this.#skipped === undefined) {
       this.#options.report(`the last good environment fails too: ${reason}; leaving it running`)
       run.isStalled = true
-      this.#retreatFails()
+      this.#retreat?.fail()
       this.#options.onStalled()
     } else this.#options.replace(this.failed(reason))
   }
@@ -265,8 +210,9 @@ export class Rolling<Values extends object> {
     const isFallback = !run.isTrial && values === run.values
     run.values = values
     const isFirst = run.readyAfterMs === undefined
-    run.readyAfterMs ??= this.#ageMs()
-    if (run.passedAfterMs !== undefined) this.#startTimes.set(values, run.passedAfterMs)
+    const { checkup } = run
+    run.readyAfterMs ??= checkup?.ageMs ?? 0
+    if (checkup?.passedAfterMs !== undefined) this.#startTimes.set(values, checkup.passedAfterMs)
     const { readyAfterMs: afterMs, isRetrial } = run
     rollout.note(sourceOf(values), { type: 'ready', afterMs, isRetrial, isFallback })
     if (this.#isStranded && this.#skipped)
@@ -274,23 +220,21 @@ export class Rolling<Values extends object> {
     this.#isStranded = false
     this.#turn?.end()
     this.#turn = undefined
-    const earlier = this.#isSame(values, this.#good) ? [] : this.#otherThan(values)
-    this.#fallbacks = newestAndOldest([values, ...earlier], maxFallbacks)
-    if (run.probation === undefined) this.#settle()
-    else this.#keep()
-    if (isFirst && this.#isOnTrial(run)) run.withdraw = rollout.keepOpen(sourceOf(values))
-    run.checkup?.ready()
+    this.#fallbacks.add(values)
+    checkup?.ready()
+    this.#fallbacks.writeCache()
+    if (isFirst && checkup?.isOnTrial) run.withdraw = rollout.keepOpen(sourceOf(values))
   }
 
   /** Whether an exit with this code is a failure of the values. */
   minds(code: number): boolean {
-    const { values, readyAfterMs, probation } = this.#run
+    const { values, readyAfterMs, checkup } = this.#run
     // A turn lasts until the program is ready. If an exit in it passed for a finished job, every
     // instance would follow.
     if (code === 0) return this.#hasTakenTurn && this.#turn !== undefined
     if (readyAfterMs === undefined) return true
     const other = this.#otherThan(values)[0] ?? this.#skipped
-    return probation !== undefined && (other !== undefined || this.#hasLostFallback)
+    return checkup?.isOnProbation === true && (other !== undefined || this.#fallbacks.hasLost)
   }
 
   /** The program was ready, and has exited with 0 without being asked to stop. */
@@ -307,7 +251,7 @@ export class Rolling<Values extends object> {
     const fallback = this.#leave(run)
     if (run.isTrial || (hasCrashed && fallback)) this.#reject(run, reason, fallback)
     else report(`the last good environment fails too: ${reason}`)
-    this.#retreatFails()
+    this.#retreat?.fail()
     const skipped = this.#skipped
     if (skipped && !(fallback && hasCrashed)) {
       // The supervisor may not allow the time for a second start.
@@ -316,7 +260,7 @@ export class Rolling<Values extends object> {
     }
     if (fallback) return this.#returnTo(fallback, run)
     if (skipped === undefined) return undefined
-    this.#endRetreat(false)
+    this.#endRetreat()
     report('trying the stored values')
     this.#skipped = undefined
     return this.#replaceRun({
@@ -337,84 +281,79 @@ export class Rolling<Values extends object> {
     this.#end(this.#run)
   }
 
-  /** This process has been asked to stop. */
+  /** This process has been asked to stop. That counts against the values only if they look bad. */
   stop(): void {
     const { rollout, identity, sourceOf } = this.#options
     const run = this.#run
-    const { values, isTrial, startedMs, readyAfterMs, hasEnded } = run
-    // A liveness probe may be quicker than the verdict.
-    if (!hasEnded && this.#isOnTrial(run) && run.checkup?.isSuspect) this.#noteLapse(run)
-    if (this.#retreat?.outage === undefined && this.#retreat?.from.readyAfterMs !== undefined)
-      this.#noteLapse(this.#retreat.from)
-    const isOutage = run.checkup?.isOutage
-    this.#endRetreat(false)
-    this.#end(run)
-    if (hasEnded || !isTrial || readyAfterMs !== undefined) return
+    const { values, isTrial, checkup, readyAfterMs } = run
+    this.#endRetreat('stopped')
+    if (run.hasEnded) return
+    const looksBad = this.#isUnproven(values) && checkup?.looksBad(this.#usualMs()) === true
     const { host, pid, nonce } = identity
     const attempt: Attempt = this.#turn?.attempt ?? { id: nonce, host, pid, phase: 'start' }
-    if (startedMs === undefined || isOutage) {
-      if (this.#turn) rollout.note(sourceOf(values), { type: 'withdrawn', id: attempt.id })
-    } else if (this.#otherThan(values).length > 0 && !this.#isSame(values, this.#good)) {
-      rollout.note(sourceOf(values), { type: 'stopped', attempt, afterMs: this.#ageMs() })
+    if (readyAfterMs !== undefined) {
+      // A liveness probe may be quicker than the verdict.
+      if (looksBad && checkup?.isOnTrial) this.#noteLapse(run)
+    } else if (isTrial && looksBad) {
+      rollout.note(sourceOf(values), { type: 'stopped', attempt, afterMs: checkup.ageMs })
+    } else if (isTrial && this.#turn) {
+      rollout.note(sourceOf(values), { type: 'withdrawn', id: attempt.id })
     }
+    this.#end(run)
   }
 
   end(): void {
     this.stop()
-    this.#run.probation?.cancel()
+    this.#end(this.#run)
     this.#turn?.abandon()
-    this.#stopWatching()
+    this.#fallbacks.stopWatching()
   }
 
-  #checkupOf(run: Run<Values>): Checkup<Values> {
-    const { clock, rollout, patienceMs, sourceOf, report, onHealth } = this.#options
+  #checkupOf(run: Run<Values>): Checkup {
+    const { clock, rollout, probe, patienceMs, sourceOf, report, onHealth } = this.#options
     return new Checkup({
       clock,
       rollout,
       patienceMs,
-      probe: this.probe,
-      values: run.values,
+      probe: probe && ((signal) => probe(run.values, signal)),
       source: () => sourceOf(run.values),
-      probeMs: () => this.#probeMs,
-      isOnTrial: () => this.#isOnTrial(run),
-      holdsLock: () => this.#turn?.holdsLock === true,
-      onLapse: (error) => {
+      isUnproven: () => this.#isUnproven(run.values),
+      onLapse: ({ message, output }) => {
         // The output may quote a value, so it goes only to the log.
-        report(
-          ['the program is unhealthy', error?.message, error?.output].filter(Boolean).join(': '),
-        )
+        report(['the program is unhealthy', message, output].filter(Boolean).join(': '))
         onHealth(undefined)
       },
-      onHealthy: (hadLapse) => {
-        if (hadLapse) report('the program is healthy again')
-        if (hadLapse) onHealth(sourceOf(run.values))
-        if (run.isDue) this.#endProbation(run)
+      onRecovered: () => {
+        report('the program is healthy again')
+        onHealth(sourceOf(run.values))
       },
       onOutage: () => {
         report('the probes fail with the last good values too; leaving the program running')
         this.#options.onStalled()
       },
       onFailure: (cause, reason) => {
-        const next = cause === 'unknown' ? this.#beginRetreat(run, reason) : this.failed(reason)
+        const isCertain = cause === 'change' || cause === 'rejected'
+        const hasBeenReady = cause === 'doubtful' || run.readyAfterMs !== undefined
+        const next = isCertain ? this.failed(reason) : this.#beginRetreat(run, reason, hasBeenReady)
         this.#options.replace(next)
       },
+      onProven: () => this.#settle(),
     })
   }
 
-  /** Whether the program has been given values that have yet to prove themselves, and could return. */
-  #isOnTrial({ values, probation, hasEnded }: Run<Values>): boolean {
-    if (probation === undefined || hasEnded || this.#isSame(values, this.#good)) return false
-    return this.#otherThan(values).length > 0
+  /** How long a start may take before it looks stuck, as far as this process has seen. */
+  #usualMs(): number {
+    const times = this.alternatives.flatMap((each) => this.#startTimes.get(each) ?? [])
+    return times.length > 0 ? Math.min(...times) + slackMs : 0
+  }
+
+  #isUnproven(values: Values): boolean {
+    return !this.#fallbacks.isGood(values) && this.#otherThan(values).length > 0
   }
 
   /** A start that fails with the proven values is no news about them. */
   #isSuspect({ values, isTrial }: Run<Values>): boolean {
-    return (isTrial && this.#hasTakenTurn) || !this.#isSame(values, this.#good)
-  }
-
-  #endProbation(run: Run<Values>): void {
-    run.probation = undefined
-    if (run.readyAfterMs !== undefined && !run.hasEnded) this.#settle()
+    return (isTrial && this.#hasTakenTurn) || !this.#fallbacks.isGood(values)
   }
 
   /** Gives up the values of a run that has failed, and returns the best of the others. */
@@ -422,10 +361,9 @@ export class Rolling<Values extends object> {
     const wasReady = run.readyAfterMs !== undefined
     if (wasReady) this.#options.onHealth(undefined)
     run.hasEnded = true
-    const rankOf = (each: Values): number => Number(this.#isInDoubt(each))
-    this.#fallbacks = this.#otherThan(run.values).sort((a, b) => rankOf(a) - rankOf(b))
-    if (wasReady) this.#keep()
-    return this.#fallbacks[0]
+    const fallback = this.#fallbacks.remove(run.values)
+    if (wasReady) this.#fallbacks.writeCache()
+    return fallback
   }
 
   #reject(run: Run<Values>, reason: string, fallback: Values | undefined): void {
@@ -434,7 +372,7 @@ export class Rolling<Values extends object> {
     report(`rejecting revision ${changeRevisionOf(source)}: ${reason}`)
     onRejected(source, reason, fallback && sourceOf(fallback))
     // Neither is a failure with the only values.
-    if (!(fallback || this.#hasLostFallback) || !this.#isSuspect(run)) return
+    if (!(fallback || this.#fallbacks.hasLost) || !this.#isSuspect(run)) return
     const kind = run.readyAfterMs === undefined ? 'failed' : 'crashed'
     const { host, pid } = identity
     rollout.note(source, { type: 'failed', verdict: { kind, reason, host, pid } })
@@ -449,41 +387,35 @@ export class Rolling<Values extends object> {
     return this.#replaceRun({ values, left, isTrial: false, isRetrial: false })
   }
 
-  #beginRetreat(run: Run<Values>, reason: string): Values {
-    this.#options.report(`${reason}; checking whether the last good values fail too`)
-    // The attempt stays open, in case this process is killed meanwhile.
-    this.#retreat = { from: { ...run }, reason }
+  #beginRetreat(run: Run<Values>, reason: string, hasBeenReady: boolean): Values {
+    const { clock, rollout, report, sourceOf } = this.#options
+    report(`${reason}; checking whether the last good values fail too`)
+    // The attempts stay open, in case this process is killed meanwhile.
+    const { withdraw } = run
+    const id = this.#turn?.attempt.id
     run.withdraw = undefined
+    this.#retreat = new Retreat({
+      clock,
+      rollout,
+      // An outage may have just ended, so values that have been ready get a second attempt.
+      onBlamed: () =>
+        hasBeenReady ? this.#noteLapse(run) : this.#reject(run, reason, this.#run.values),
+      onStopped: () => this.#noteLapse(run),
+      onAnswered: () => {
+        withdraw?.()
+        if (id) rollout.note(sourceOf(run.values), { type: 'withdrawn', id })
+      },
+    })
     return this.#returnTo(this.#leave(run) as Values, run)
   }
 
-  /** The last good values fail too, so the change is not to blame. */
-  #retreatFails(): void {
-    const { rollout, sourceOf } = this.#options
-    const retreat = this.#retreat
-    if (retreat === undefined || retreat.outage) return
-    retreat.outage = new CancelSource()
-    rollout.mark('down', retreat.outage)
-    this.#withdraw(retreat.from)
-    if (this.#turn)
-      rollout.note(sourceOf(retreat.from.values), { type: 'withdrawn', id: this.#turn.attempt.id })
-  }
-
-  #endRetreat(isHealthy: boolean): void {
+  #endRetreat(outcome?: 'passed' | 'stopped'): void {
     const retreat = this.#retreat
     this.#retreat = undefined
-    if (retreat && isHealthy && retreat.outage === undefined) {
-      // An outage may have just ended. A second attempt costs little, unless it has to time out.
-      if (retreat.from.readyAfterMs !== undefined) this.#noteLapse(retreat.from)
-      else this.#reject(retreat.from, retreat.reason, this.#run.values)
-    }
-    retreat?.timer?.cancel()
-    retreat?.outage?.abort(undefined)
-    if (retreat) this.#withdraw(retreat.from)
-    this.#options.rollout.endRetreat()
+    retreat?.end(outcome)
   }
 
-  /** Records an unfinished attempt for a program that was ready. */
+  /** Records an unfinished attempt with values that have been ready. */
   #noteLapse({ values, readyAfterMs: afterMs = 0 }: Run<Values>): void {
     const { rollout, identity, sourceOf } = this.#options
     const { host, pid, nonce } = identity
@@ -511,25 +443,6 @@ export class Rolling<Values extends object> {
     this.#withdraw(run)
   }
 
-  #isInDoubt(fallback: Values): boolean {
-    if (this.#record === undefined || this.#isSame(fallback, this.#good)) return false
-    return isInDoubt(this.#record, stateOf(this.#options.sourceOf(fallback)))
-  }
-
-  #stopWatching(): void {
-    this.#watch?.abort(undefined)
-    this.#watch = undefined
-    this.#record = undefined
-  }
-
-  async #adopt({ snapshots, good }: Fallbacks): Promise<void> {
-    const { fallbackOf } = this.#options
-    const usable = new Map<PrefixSnapshot, Values | undefined>()
-    for (const each of snapshots) usable.set(each, await fallbackOf(each))
-    this.#fallbacks = [...usable.values()].flatMap((each) => each ?? [])
-    this.#good = good && (usable.has(good) ? usable.get(good) : await fallbackOf(good))
-  }
-
   #hold(change: Values, verdict: Verdict | undefined, wake: () => void): void {
     const { sourceOf, report, onRejected, onLifted } = this.#options
     const wasHeld = this.#held?.change === change
@@ -552,43 +465,23 @@ export class Rolling<Values extends object> {
     const { rollout, sourceOf } = this.#options
     const { values } = this.#run
     rollout.note(sourceOf(values), { type: 'settled' })
-    this.#good = values
-    this.#fallbacks = [values]
+    this.#fallbacks.settle(values)
+    this.#fallbacks.writeCache()
     this.#skipped = undefined
-    this.#stopWatching()
-    this.#keep()
     this.#withdraw(this.#run)
-    this.#run.checkup?.update()
-  }
-
-  #keep(): void {
-    const { keep, sourceOf } = this.#options
-    const [newest, ...older] = this.#fallbacks
-    if (newest === undefined) return
-    // One failure may be an accident, so proven values stay in the cache until others are proven.
-    const earlier = this.#isSame(newest, this.#good)
-      ? undefined
-      : (older.find((each) => this.#isSame(each, this.#good)) ?? older.at(-1) ?? this.#good)
-    keep(sourceOf(newest), earlier && sourceOf(earlier))
   }
 
   #replaceRun(run: Run<Values>): Values {
-    this.#run.probation?.cancel()
     this.#end(this.#run)
     this.#run = run
     return run.values
   }
 
   #otherThan(values: Values): Values[] {
-    return this.#fallbacks.filter((each) => !this.#isSame(each, values))
+    return this.#fallbacks.otherThan(values)
   }
 
   #isSame(a: Values, b: Values | undefined): boolean {
     return b !== undefined && this.#options.isSame(a, b)
-  }
-
-  #ageMs(): number {
-    const nowMs = this.#options.clock.nowMs()
-    return nowMs - (this.#run.startedMs ?? nowMs)
   }
 }

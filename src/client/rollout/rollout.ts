@@ -61,7 +61,6 @@ export interface RolloutOptions extends FleetOptions {
 /** The permission to try a change. Its methods work in the background, after the earlier notes. */
 export interface Turn {
   readonly attempt: Attempt
-  readonly holdsLock: boolean
   /** Call once a program is ready again. */
   end(): void
   /** Leaves the turn to expire, so that the instance can return before the next one restarts. */
@@ -258,18 +257,13 @@ export class Rollout {
 
   /**
    * Finds out why the probes fail with a change. Never fails.
-   * @param mayRetreat makes an `unknown` cause `pending` for the others, until {@link endRetreat}
+   * @param mayRetreat makes a cause that needs a retreat `pending` for the others, until {@link endRetreat}
    */
-  causeOfLapse(
-    change: PrefixSnapshot,
-    holdsLock: boolean,
-    mayRetreat: boolean,
-    signal: CancelSignal,
-  ): Promise<Cause> {
+  causeOfLapse(change: PrefixSnapshot, mayRetreat: boolean, signal: CancelSignal): Promise<Cause> {
     return this.#briefly<Cause>('unknown', signal, async (signal) => {
-      const { record, state, traffic } = await this.#read(change, signal)
-      const cause = causeOfLapse(record, state, traffic, holdsLock)
-      if (cause !== 'unknown' || !mayRetreat) return cause
+      const { record, state, witnesses } = await this.#read(change, signal)
+      const cause = causeOfLapse(record, state, witnesses)
+      if (!mayRetreat || (cause !== 'unknown' && cause !== 'doubtful')) return cause
       const session = await Session.open(this.#leasing(signal))
       try {
         if (!(await this.#keys.claimRetreat(session.lease, signal))) return 'pending'
@@ -417,7 +411,6 @@ export class Rollout {
     }
     return {
       attempt,
-      holdsLock: kept !== undefined,
       end: () => {
         if (kept) this.#afterNotes(() => this.#letOthersFollow(change, kept))
         release(close)

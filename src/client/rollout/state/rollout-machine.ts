@@ -48,12 +48,6 @@ export type RolloutEvent =
 export interface Traffic {
   /** The instances that wait for a turn, including the holder of the lock. */
   readonly queued: number
-  /** Those of them whose probes fail with the last good values. */
-  readonly down: number
-  /** Those of them whose probes fail with values that are still on trial. */
-  readonly sick: number
-  /** Whether an unhealthy instance is trying the last good values, to see if they fail too. */
-  readonly isRetreating: boolean
   /** The instances that are restarting, or unhealthy with a change. */
   readonly turns: number
   /** How many may restart at once, if the first instance has said so. */
@@ -97,21 +91,31 @@ export function needsAttempt(record: RolloutRecord, state: SettingsState): boole
   return hasRoom && mayFollow(record, state) && !isSameState(state, record.good)
 }
 
-/** Why a program's probes fail. With `unknown`, only a retreat can tell. With `pending`, one is under way. */
-export type Cause = 'rejected' | 'change' | 'outage' | 'pending' | 'unknown'
+/** The control group: instances that run earlier values, and say how their probes fare. */
+export interface Witnesses {
+  readonly up: number
+  /** Those whose probes fail with the last good values. */
+  readonly down: number
+  /** Whether an unhealthy instance is trying the last good values, to see if they fail too. */
+  readonly isRetreating: boolean
+}
 
-/** The instances that wait for a turn still run earlier values, and so are the control group. */
+/**
+ * Why a program's probes fail. With `pending`, a retreat is about to tell. With `unknown`, only one
+ * can, and `doubtful` adds that a program has been ready with the state.
+ */
+export type Cause = 'rejected' | 'change' | 'outage' | 'pending' | 'unknown' | 'doubtful'
+
 export function causeOfLapse(
   record: RolloutRecord,
   state: SettingsState,
-  { queued, down, sick, isRetreating }: Traffic,
-  holdsLock: boolean,
+  { up, down, isRetreating }: Witnesses,
 ): Cause {
   if (verdictOn(record, state)) return 'rejected'
-  const healthy = queued - down - sick - Number(holdsLock)
-  if (healthy > down) return 'change'
+  if (up > down) return 'change'
   if (down > 0) return 'outage'
-  return isRetreating ? 'pending' : 'unknown'
+  if (isRetreating) return 'pending'
+  return mayFollow(record, state) ? 'doubtful' : 'unknown'
 }
 
 export function widthFor(instances: number): number {
