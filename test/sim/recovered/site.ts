@@ -31,11 +31,11 @@ export class Site {
     readonly flags: readonly string[],
   ) {}
 
-  static async start(flags: readonly string[] = []): Promise<Site> {
-    const cluster = await SimulatedCluster.start({ flags })
+  static async start(flags: readonly string[] = [], names = ['a', 'b', 'c']): Promise<Site> {
+    const cluster = await SimulatedCluster.start({ flags, names })
     await put(cluster, 'a', 'key', 'old')
     await cluster.advance(2000)
-    return new Site(cluster, flags)
+    return Object.assign(new Site(cluster, flags), { names })
   }
 
   /** The text of a member's recovery record. */
