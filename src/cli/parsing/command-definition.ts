@@ -55,6 +55,10 @@ export const namesFlag = withChoices(
   ),
   ['keep', 'spring', 'dotnet'],
 )
+export const expandFlag = flag(
+  '--expand',
+  `Replace \${NAME} and \${NAME:-default} in values with the key that has this variable name; $\${ is a literal \${`,
+)
 export const maskSecretsFlag = flag(
   '--mask-secrets',
   'Mask passwords, tokens and private keys also in a pipe, such as a CI log, and in JSON',

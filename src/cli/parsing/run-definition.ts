@@ -1,6 +1,7 @@
 import {
   type CommandDefinition,
   clientFlags,
+  expandFlag,
   namesFlag,
   requiredFlag,
 } from './command-definition.js'
@@ -47,6 +48,7 @@ export const runDefinition = {
     ),
     flag('--typed', 'Remove the JSON quotes of strings stored by import --typed'),
     namesFlag,
+    expandFlag,
     repeatable(
       flag('--allow-env <name>', 'Let a key set this variable although it loads code; repeatable'),
     ),

@@ -14,6 +14,7 @@ import { ChangeAttempt } from './change-attempt.js'
 import { changeRevisionOf } from './change-revision.js'
 import { type ConfigHost, processHost } from './config-host.js'
 import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
+import { expandedSettings } from './expanded-settings.js'
 import { LivePrefixes } from './live-prefixes.js'
 import { folderOf, type PrefixSnapshot } from './prefix-snapshot.js'
 import { RollingConfig } from './rolling-config.js'
@@ -45,6 +46,12 @@ export interface ConfigOptions<Value = unknown> extends LiveOptions {
    * `value` returns to the last good object. Needs `report`.
    */
   readonly rolling?: boolean | RollingConfigOptions<Value> | undefined
+  /**
+   * Replaces `${NAME}` and `${NAME:-default}` in a value with the value of another key, before the
+   * schema. `db/password` has the name `DB_PASSWORD`, and `$${` is a literal `${`. A bad reference is
+   * rejected like a change that fails the schema.
+   */
+  readonly expand?: boolean | undefined
 }
 
 /** What a `change` listener of a configuration receives. */
@@ -81,6 +88,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   /** Becomes current together with its revision, or in this instance's turn. */
   #staged: Validated<Value> | undefined
   #revision = 0
+  #expands = false
   /** What the listeners make of the current value. */
   #attempt = new ChangeAttempt()
 
@@ -103,7 +111,16 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     options: ConfigOptions<Value> = {},
     host: ConfigHost = processHost,
   ): Promise<Config<Value>> {
-    checkOptions(options, 'cacheFile', 'required', 'report', 'rolling', 'signal', 'onError')
+    checkOptions(
+      options,
+      'cacheFile',
+      'required',
+      'report',
+      'rolling',
+      'expand',
+      'signal',
+      'onError',
+    )
     const { cacheFile, signal, onError } = options
     const { calls, clock, closing, processRef } = context.connection
     const { warn } = host
@@ -111,6 +128,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     const prefixes = foldersOf(prefix)
     const required = requiredOf(options.required ?? false, prefixes)
     const config = new Config(context, prefixes, validatorOf(schema))
+    config.#expands = options.expand ?? false
     if (onError !== undefined) config.on('error', onError)
     // Errors about a value or the cache file already say what they are about.
     const explain = (error: unknown): unknown =>
@@ -259,7 +277,8 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     snapshot: PrefixSnapshot,
     current: Validated<Value> | undefined,
   ): Promise<Validated<Value>> {
-    const layers = settingsOf(snapshot, this.#prefixes, this.#context.keys)
+    const written = settingsOf(snapshot, this.#prefixes, this.#context.keys)
+    const layers = this.#expands ? expandedSettings(written, snapshot.revision) : written
     const settings = layers.flat()
     const input = mergeSettings(layers)
     if (current !== undefined && isDeepStrictEqual(input, current.input)) {

@@ -4,6 +4,7 @@ import { CancelSource } from '../../base/async/cancel-signal.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
+import { ExpansionError } from '../../transfer/keys/index.js'
 import { awaitCleanup, Retries } from '../concurrency/index.js'
 import { folderOf, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { type ClientConnection, ClientContext } from '../context.js'
@@ -51,6 +52,7 @@ export function objectionOf(
   error: unknown,
   stored: (key: string) => Buffer = (key) => Buffer.from(key),
 ): Objection {
+  if (error instanceof ExpansionError) return { key: stored(error.key), reason: error.reason }
   if (!(error instanceof UnreadableValueError)) return { reason: messageOf(error) }
   return { key: stored(error.key), reason: error.message.slice(`${quote(error.key)}: `.length) }
 }

@@ -1,7 +1,7 @@
 // Guesses which values are secrets, to keep them off screens. The web UI shares this module.
 
 /** Replaces a secret of any length. */
-const secretMask = '********'
+export const secretMask = '********'
 
 const anyOf = (words: string) => `(?:${words.trim().split(/\s+/).join('|')})`
 
@@ -59,6 +59,7 @@ const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{},:]|[^ \t\r\n"[\]{},:]+/gs
 const pairNames = /^"(?:name|key)"$/
 const settingNames = /^([ \t]*)(?:export |- )?["']?([\w.-]{1,200})["']?[ \t]*[=:][ \t]*/gm
 const parameterNames = /[?&;,"' \t]([\w.-]{1,200})=(?!=)/g
+const referenceDefaults = /\$\{([\w.-]{1,200}):-([^}]*)/dg
 const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
 const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
 /** With these schemes, a user without a real password is a token. */
@@ -178,6 +179,14 @@ function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
   }
 }
 
+/** Finds the default of a reference to a secret, as in `${DB_PASSWORD:-x}`. */
+function* defaultSecrets(text: string): Generator<Span> {
+  for (const { 1: name = '', indices } of text.matchAll(referenceDefaults)) {
+    const [start, end] = indices?.[2] ?? [0, 0]
+    if (end > start && looksSecret(name)) yield { start, end, name }
+  }
+}
+
 /** Returns the text in a JSON string, which is how `import --typed` stores text. */
 function unquoted(value: string): string | undefined {
   try {
@@ -220,6 +229,7 @@ function secretsInText(key: string, value: string): Span[] {
   const found = [
     ...(isJson ? [...jsonSecrets(key, value), ...jsonPairSecrets(value)] : settingSecrets(value)),
     ...parameterSecrets(value, isJson),
+    ...defaultSecrets(value),
     ...secretPatterns.flatMap((pattern) => [...matchedSecrets(value, pattern)]),
   ]
   const spans: Span[] = []

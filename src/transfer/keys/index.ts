@@ -23,6 +23,8 @@ export {
   setField,
   toObject,
 } from './key-tree.js'
-export { belongsTo, childrenOf, emptyPrefixWarning, layerSettings } from './layers.js'
+export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
+export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
+export { type ExpandOptions, ExpansionError, expandReferences } from './references.js'
 export { parseSetting } from './setting-value.js'
 export { caseWarnings, settingId, type Variable, variableNames, variablesOf } from './variables.js'

@@ -1,13 +1,16 @@
 import { isUtf8 } from 'node:buffer'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
 import type { PrefixSnapshot } from '../../../client/index.js'
-import { fromText, mergeFlat } from '../../../transfer/index.js'
+import { fromText } from '../../../transfer/index.js'
 import {
   belongsTo,
   describeProblems,
+  type Layer as EncodedLayer,
+  expandReferences,
   type FlatOptions,
   isFolderMarker,
   type KeyProblem,
+  mergeFlat,
   settingId,
   type Variable,
   variablesOf,
@@ -56,6 +59,40 @@ export interface EnvironmentOptions extends FlatOptions {
   readonly inherited: Readonly<Record<string, string | undefined>>
   /** Names that keys may set although they load code. */
   readonly allowed: readonly string[]
+  readonly expands?: boolean
+}
+
+/**
+ * Returns the layers with their references expanded, if the options ask for that.
+ * @throws ExpansionError
+ */
+export function expandedLayers(
+  layers: readonly Layer[],
+  options: EnvironmentOptions,
+): readonly Layer[] {
+  if (!options.expands) return layers
+  const { isTyped, names } = options
+  const expansion = expandReferences(encodedLayers(layers), {
+    isTyped,
+    names,
+    visible: (written) => mergeFlat(written, options, (key) => settingId(key, names)),
+    maxInsertedMiB: maxEnvironmentBytes / 1024 ** 2,
+  })
+  return expansion.layers.map(decodedLayer)
+}
+
+export function encodedLayers(layers: readonly Layer[]): EncodedLayer[] {
+  return layers.map(({ prefix, entries }) => ({
+    prefix,
+    entries: entries.map(([key, value]) => [fromText(key), toByteString(value)] as const),
+  }))
+}
+
+function decodedLayer({ prefix, entries }: EncodedLayer): Layer {
+  return {
+    prefix,
+    entries: entries.map(([key, value]) => [fromByteString(key).toString(), fromByteString(value)]),
+  }
 }
 
 /**
@@ -101,15 +138,9 @@ function storedVariables(
   problems: KeyProblem[],
 ): Map<string, StoredVariable> {
   const idOf = (key: string) => settingId(key, options.names)
-  const encoded = layers.map(({ prefix, entries }) => ({
-    prefix,
-    entries: entries.map(([key, value]) => [fromText(key), toByteString(value)] as const),
-  }))
+  const merged = mergeFlat(encodedLayers(layers), options, idOf)
   const variables = new Map<string, StoredVariable>()
-  for (const { prefix, entries: merged } of mergeFlat(encoded, options, idOf)) {
-    const entries = merged.map(
-      ([key, value]) => [fromByteString(key).toString(), fromByteString(value)] as const,
-    )
+  for (const { prefix, entries } of merged.map(decodedLayer)) {
     const mapped = variablesOf(
       entries.map(([key, value]) => [key, value.toString()]),
       options,

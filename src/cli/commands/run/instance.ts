@@ -26,6 +26,7 @@ import { exitCodeOf } from './child-program.js'
 import {
   buildEnvironment,
   type EnvironmentOptions,
+  expandedLayers,
   type Layer,
   layersOf,
   VariableError,
@@ -217,7 +218,7 @@ function environmentsOf(
   const sources = new WeakMap<Environment, PrefixSnapshot>()
   const sourceOf = (environment: Environment) => sources.get(environment) as PrefixSnapshot
   const environmentOf = (snapshot: PrefixSnapshot): Environment => {
-    const layers = layersOf(snapshot, prefixes)
+    const layers = expandedLayers(layersOf(snapshot, prefixes), options)
     const environment = buildEnvironment(layers, options)
     checkSchema?.(layers)
     sources.set(environment, snapshot)

@@ -40,6 +40,7 @@ export async function runProgram(
     inherited: process.env,
     allowed: flags['allow-env'],
     isTyped: flags.typed,
+    expands: flags.expand,
     names: nameStyleOf(flags),
   }
   // A closed log pipe must not leave the program without its supervisor.

@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
-import { toByteString } from '../../../base/encoding/bytes.js'
 import { configurationError } from '../../../base/errors/errors.js'
-import { fromText, mergeNested } from '../../../transfer/index.js'
+import { fromText } from '../../../transfer/index.js'
+import { mergeNested } from '../../../transfer/keys/index.js'
 import { schemaProblems } from '../transfer/schema-check.js'
-import type { Layer } from './environment.js'
+import { encodedLayers, type Layer } from './environment.js'
 
 /** Its message can name the fields inside a value, so it is only for the log. */
 export class SchemaError extends Error {}
@@ -19,10 +19,7 @@ export async function readSchemaCheck(
   const read = (file: string, limit: number) => buffer(createReadStream(file, { end: limit }))
   const validate = await compileSchema(path, { read, warn })
   return (layers) => {
-    const encoded = layers.map(({ prefix, entries }) => ({
-      prefix,
-      entries: entries.map(([key, value]) => [fromText(key), toByteString(value)] as const),
-    }))
+    const encoded = encodedLayers(layers)
     const only = encoded.length === 1 ? encoded[0] : undefined
     const prefix = fromText(only?.prefix ?? '')
     const merged = only?.entries ?? mergeNested(encoded, true)

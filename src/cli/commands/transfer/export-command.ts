@@ -7,7 +7,6 @@ import {
   ExportWriter,
   fitsImport,
   fromText,
-  importLimits,
   isConfigFormat,
   isExported,
   isTransferred,
@@ -22,7 +21,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { readPrefix } from '../shared/stored-entries.js'
 import { ExportContent } from './export-content.js'
 import { exportToFile } from './export-file.js'
-import { configFileText, exportFormatOf, forTerminal } from './export-format.js'
+import { checkHeld, configFileText, exportFormatOf, forTerminal } from './export-format.js'
 import { type ExportSource, readKeys, withExportSource } from './export-source.js'
 import { OutputFile } from './output-file.js'
 
@@ -44,6 +43,8 @@ export async function runExport(
   }
   if (flags.report !== undefined && !flags.watch)
     throw configurationError('--report requires --watch')
+  if (flags['mask-secrets'] && (!flags.expand || path !== undefined))
+    throw configurationError('--mask-secrets requires --expand, and cannot be used with --output')
   if (flags.from === '') throw configurationError('--from: must not be empty')
   for (const name of ['timeline', 'backup-key-file'] as const) {
     if (flags[name] !== undefined && flags.from === undefined)
@@ -52,7 +53,7 @@ export async function runExport(
   const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
   if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)
   const isWhole = flags.format === 'raw' || command.operands.length > 1 || isGiven(flags.required)
-  if (isWhole) await printContent(command, process)
+  if (isWhole || flags.expand) await printContent(command, process)
   else await printPrefix(command, process)
   return 0
 }
@@ -141,14 +142,4 @@ async function write(
     const advice = format === 'yaml' ? 'JSON or narrower prefixes' : 'narrower prefixes'
     printProblem(stderr, `this export is too large to import as one file; use ${advice}`)
   }
-}
-
-/** Escapes can make a file six times larger, and a string holds at most 512 MiB. */
-const maxHeldBytes = 64 * 1024 ** 2
-
-function checkHeld(keys: number, bytes: number): void {
-  if (keys <= importLimits.keys && bytes <= maxHeldBytes) return
-  throw new Error(
-    `a configuration file is limited to ${importLimits.keys} keys and ${maxHeldBytes / 1024 ** 2} MiB; use --format json or a narrower prefix`,
-  )
 }

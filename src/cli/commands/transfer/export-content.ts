@@ -10,8 +10,6 @@ import {
   fromText,
   isConfigFormat,
   isExported,
-  mergeFlat,
-  mergeNested,
   neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
@@ -19,6 +17,9 @@ import {
   belongsTo,
   emptyPrefixWarning,
   isFolderMarker,
+  type Layer,
+  mergeFlat,
+  mergeNested,
   settingId,
 } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
@@ -26,6 +27,7 @@ import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { nameStyleOf } from '../shared/name-style.js'
+import { expandForExport } from './export-expansion.js'
 import { configFileText, exportFormatOf } from './export-format.js'
 import type { Rendering } from './file-updater.js'
 
@@ -64,7 +66,9 @@ export class ExportContent {
     }
     if (!this.isSingleKey) return
     if (operands[0] === '') throw configurationError('--format raw: the key must not be empty')
-    const other = (['yaml', 'typed', 'names', 'prefix'] as const).find((name) => flags[name])
+    const other = (['yaml', 'typed', 'names', 'expand', 'prefix'] as const).find(
+      (name) => flags[name],
+    )
     if (other !== undefined) throw configurationError(`--format raw cannot be used with --${other}`)
   }
 
@@ -90,7 +94,7 @@ export class ExportContent {
     if (isConfigFormat(format)) {
       const isLayered = prefixes.length > 1
       const text = await configFileText(
-        isLayered ? this.#merge(layers) : entries,
+        this.#settings(layers),
         format,
         isLayered ? '' : prefix,
         this.#command,
@@ -137,21 +141,30 @@ export class ExportContent {
     this.#prefixWarnings = warnings
   }
 
-  /** Returns the entries in key order, without their prefixes. */
-  #merge(stored: Keys['layers']): Pick<StoredEntry, 'key' | 'value'>[] {
+  /** Returns what to write. Merged entries are in key order, and lose their prefixes. */
+  #settings(stored: Keys['layers']): Pick<StoredEntry, 'key' | 'value'>[] {
     const { flags, operands } = this.#command
     const format = this.#format
-    const layers = this.prefixes.map(({ length }, at) => ({
+    const written = this.prefixes.map(({ length }, at) => ({
       prefix: operands[at] ?? '',
       entries: (stored[at] ?? []).map(({ key, value }) => [key.slice(length), value] as const),
     }))
     const options = { isTyped: flags.typed, names: nameStyleOf(flags) }
     const idOf = (key: string) =>
       format === 'env' ? settingId(key, options.names) : key.replaceAll('/', '.')
-    const merged =
+    const visible =
       format === 'env' || format === 'properties'
-        ? mergeFlat(layers, options, idOf).flatMap(({ entries }) => entries)
-        : mergeNested(layers, flags.typed)
+        ? (all: readonly Layer[]) => mergeFlat(all, options, idOf)
+        : undefined
+    const layers = flags.expand
+      ? expandForExport(written, { ...options, visible, masksSecrets: flags['mask-secrets'] })
+      : written
+    const [only] = layers
+    if (only !== undefined && layers.length === 1) {
+      return only.entries.map(([key, value]) => ({ key: this.prefixes[0] + key, value }))
+    }
+    const merged =
+      visible?.(layers).flatMap(({ entries }) => entries) ?? mergeNested(layers, flags.typed)
     return merged.map(([key, value]) => ({ key, value })).sort((a, b) => (a.key < b.key ? -1 : 1))
   }
 }

@@ -5,6 +5,7 @@ import {
   type ConfigFormat,
   configFormats,
   type ExportFormat,
+  importLimits,
   isConfigFormat,
   type StoredEntry,
   writeConfigFile,
@@ -28,8 +29,10 @@ export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | 
       throw configurationError(`export: choose either --${shorthand} or --format ${format}`)
     }
   }
-  if (flags.typed && !isConfigFormat(format)) {
-    throw configurationError(`--typed requires --format with one of ${others}`)
+  for (const name of ['typed', 'expand'] as const) {
+    if (flags[name] && !isConfigFormat(format)) {
+      throw configurationError(`--${name} requires --format with one of ${others}`)
+    }
   }
   const names = nameStyleOf(flags)
   const flatFormats = names === 'dotnet' ? ['env'] : ['env', 'properties']
@@ -65,4 +68,14 @@ export async function configFileText(
 /** A .env file has no escapes for control characters, which a terminal would interpret. */
 export function forTerminal(text: string): string {
   return text.split('\n').map(escapeControls).join('\n')
+}
+
+/** Escapes can make a file six times larger, and a string holds at most 512 MiB. */
+export const maxHeldMiB = 64
+
+export function checkHeld(keys: number, bytes: number): void {
+  if (keys <= importLimits.keys && bytes <= maxHeldMiB * 1024 ** 2) return
+  throw new Error(
+    `a configuration file is limited to ${importLimits.keys} keys and ${maxHeldMiB} MiB; use --format json or a narrower prefix`,
+  )
 }

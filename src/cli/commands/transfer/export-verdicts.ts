@@ -1,5 +1,7 @@
 import type { PrefixSnapshot } from '../../../client/index.js'
-import type { Reporter } from '../../../client/rollout/reporter.js'
+import type { Objection } from '../../../client/rollout/report-tracker.js'
+import { objectionOf, type Reporter } from '../../../client/rollout/reporter.js'
+import { ExpansionError } from '../../../transfer/keys/index.js'
 import { MissingKeysError } from './export-content.js'
 import type { Verdicts } from './file-updater.js'
 import { HookError } from './shell-hook.js'
@@ -34,10 +36,14 @@ export class ExportVerdicts implements Verdicts {
     if (this.#rendered) this.#reporter.fail(this.#rendered, { reason: message })
   }
 
-  /** Leaves out the output of `--check` and the message of a format, which can quote a value. */
   rejected(error: unknown): void {
-    const isPublic = error instanceof HookError || error instanceof MissingKeysError
-    const reason = isPublic ? error.message : 'the format cannot hold the keys; see the log'
-    if (this.#rendered) this.#reporter.reject(this.#rendered, { reason })
+    if (this.#rendered) this.#reporter.reject(this.#rendered, objectionTo(error))
   }
+}
+
+/** Leaves out the output of `--check` and the message of a format, which can quote a value. */
+function objectionTo(error: unknown): Objection {
+  if (error instanceof ExpansionError) return objectionOf(error)
+  const isPublic = error instanceof HookError || error instanceof MissingKeysError
+  return { reason: isPublic ? error.message : 'the format cannot hold the keys; see the log' }
 }

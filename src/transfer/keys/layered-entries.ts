@@ -1,24 +1,16 @@
 // Turns merged prefixes back into keys and values, for files and variables. Values stay text, so
 // that numbers keep their spelling.
 
-import {
-  childrenOf,
-  describeProblems,
-  type FlatOptions,
-  isJson,
-  type KeyNode,
-  type KeyTree,
-  layerSettings,
-  nestKeys,
-  splitsValues,
-} from './keys/index.js'
-import type { ByteString } from './stored-entry.js'
-import { decodeUtf8, fromText } from './utf8.js'
+import { type ByteString, decodeUtf8, fromText } from '../../base/encoding/byte-string.js'
+import { type FlatOptions, isJson, splitsValues } from './flat-settings.js'
+import { describeProblems } from './key-problems.js'
+import { type KeyNode, type KeyTree, nestKeys } from './key-tree.js'
+import { childrenOf, layerSettings } from './layers.js'
 
 type Entry = readonly [key: ByteString, value: ByteString]
 
 /** The keys under one prefix, relative to it. */
-interface Layer {
+export interface Layer {
   readonly prefix: string
   readonly entries: readonly Entry[]
 }
@@ -34,6 +26,16 @@ export function mergeNested(layers: readonly Layer[], isTyped: boolean): Entry[]
     const readable = problems.map(({ keys, reason }) => ({ keys: keys.map(textOf), reason }))
     throw new Error(`cannot merge the prefixes: ${describeProblems(readable, prefix)}`)
   })
+  return mergedEntries(trees, isTyped)
+}
+
+/** Like {@link mergeNested}, as one layer, but leaves out the keys that do not fit. */
+export function visibleNested(layers: readonly Layer[], isTyped: boolean): Layer[] {
+  const trees = layers.map(({ entries }) => nestKeys(entries).tree)
+  return [{ prefix: '', entries: mergedEntries(trees, isTyped) }]
+}
+
+function mergedEntries(trees: readonly KeyTree<ByteString>[], isTyped: boolean): Entry[] {
   return entriesOf(layerSettings(trees, isTyped ? jsonFields : () => undefined), '')
 }
 
@@ -125,6 +127,6 @@ function jsonFields(value: ByteString): Entry[] | undefined {
   return fields
 }
 
-function textOf(bytes: ByteString): string {
+export function textOf(bytes: ByteString): string {
   return decodeUtf8(bytes) ?? bytes
 }
