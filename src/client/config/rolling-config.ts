@@ -229,7 +229,7 @@ export class RollingConfig<Values extends Offer, Value> {
   #pass(values: Values): void {
     const rejected = this.#rejection?.snapshot
     if (rejected && hasSameContents(rejected, values.snapshot)) this.#rejection = undefined
-    this.#member.rolling.ready(values)
+    if (!this.#member.rolling.ready(values)) return
     this.#live?.works(values.snapshot)
     if (this.#applied !== undefined) this.#member.checkFleets()
   }

@@ -27,6 +27,8 @@ export interface CheckupOptions {
   source(): PrefixSnapshot
   /** Whether the values have yet to prove themselves, and there are others to return to. */
   isUnproven(): boolean
+  /** Whether a return to other values could clear these. If not, only a known outage excuses a failure. */
+  mayRetreat(): boolean
   /** A lapse has begun on trial. */
   onLapse(error: ProbeError): void
   onRecovered(): void
@@ -82,6 +84,11 @@ export class Checkup {
   /** Whether a failure can still be held against the values. */
   get isOnTrial(): boolean {
     return this.isOnProbation && !this.#isClosed && this.#options.isUnproven()
+  }
+
+  /** Whether the program was ready, and is unhealthy on trial. */
+  get hasLapsed(): boolean {
+    return this.#isReady && this.isOnTrial && (this.#failures ?? 0) >= lapseFailures
   }
 
   get isOutage(): boolean {
@@ -182,7 +189,7 @@ export class Checkup {
   #neededMark(): Mark | undefined {
     const failures = this.#failures
     if (!this.#isReady || failures === undefined) return undefined
-    if (!this.#isQueued) return this.isOnTrial && failures >= lapseFailures ? 'turns' : undefined
+    if (!this.#isQueued) return this.hasLapsed ? 'turns' : undefined
     if (failures === 0) return 'up'
     // Holding the turns would also hold up the change that it waits for, which may be the cure.
     return this.isOnTrial ? undefined : 'down'
@@ -204,7 +211,7 @@ export class Checkup {
   }
 
   #passed(startMs: number): void {
-    const hadLapse = (this.#failures ?? 0) >= lapseFailures
+    const hadLapse = this.hasLapsed
     this.#failures = 0
     this.#probeMs = this.#options.clock.nowMs() - startMs
     this.#passedAfterMs ??= this.ageMs
@@ -222,7 +229,7 @@ export class Checkup {
   }
 
   async #keepJudging(dueMs: number, signal: CancelSource): Promise<void> {
-    const { clock, rollout, source, patienceMs, onOutage, onFailure } = this.#options
+    const { clock, rollout, source, patienceMs, mayRetreat, onOutage, onFailure } = this.#options
     const reasonOf = (): string | undefined => {
       if (this.#failures === 0) return undefined
       if (!this.#isReady) return this.#overdue
@@ -233,7 +240,7 @@ export class Checkup {
         continue
       const reason = reasonOf()
       const isDue = reason !== undefined && this.#failedAtMs >= dueMs
-      const cause = await rollout.causeOfLapse(source(), isDue, signal)
+      const cause = await rollout.causeOfLapse(source(), isDue && mayRetreat(), signal)
       if (signal.aborted) return
       if (cause === 'pending') dueMs = Math.max(dueMs, clock.nowMs() + lookPauseMs)
       else if (cause === 'outage') {
@@ -242,7 +249,7 @@ export class Checkup {
         this.#isOutage = true
         if (isNews) onOutage()
       } else if (reason !== undefined && (isDue || cause === 'rejected')) {
-        return onFailure(cause, reason)
+        return onFailure(mayRetreat() ? cause : 'change', reason)
       }
     }
   }

@@ -8,7 +8,7 @@ import type { Probe } from './readiness.js'
 import type { Identity } from './reporter.js'
 import { Retreat } from './retreat.js'
 import type { Turn } from './rollout.js'
-import { type Attempt, readyPrefix, type Verdict } from './state/rollout-record.js'
+import type { Attempt, Verdict } from './state/rollout-record.js'
 
 /** By how much a start may be slower than the last one before it looks stuck. */
 const slackMs = 1000
@@ -78,6 +78,7 @@ export class Rolling<Values extends object> {
       options.probe &&
       (async (_values, signal) => {
         const run = this.#run
+        signal.throwIfAborted()
         await run.checkup?.probe(signal)
         if (!run.hasEnded) this.#endRetreat('passed')
       })
@@ -193,22 +194,22 @@ export class Rolling<Values extends object> {
   overdue(reason: string): void {
     const run = this.#run
     if (run.hasEnded) return
-    const [fallback] = this.#otherThan(run.values)
-    if (run.isTrial && fallback && this.#isSuspect(run)) run.checkup?.overdue(reason)
-    else if (run.left && this.#skipped === undefined) {
+    if (run.left && this.#skipped === undefined) {
       this.#options.report(`the last good environment fails too: ${reason}; leaving it running`)
       run.isStalled = true
       this.#retreat?.fail()
       this.#options.onStalled()
-    } else this.#options.replace(this.failed(reason))
+    } else run.checkup?.overdue(reason)
   }
 
-  ready(values: Values): void {
+  /** Returns false if the program has become unhealthy since, and so must not be reported as running. */
+  ready(values: Values): boolean {
     const { rollout, sourceOf } = this.#options
     const run = this.#run
-    if (run.hasEnded) return
+    if (run.hasEnded) return true
     const isFallback = !run.isTrial && values === run.values
     run.values = values
+    if (run.checkup?.hasLapsed) return false
     const isFirst = run.readyAfterMs === undefined
     const { checkup } = run
     run.readyAfterMs ??= checkup?.ageMs ?? 0
@@ -224,6 +225,7 @@ export class Rolling<Values extends object> {
     checkup?.ready()
     this.#fallbacks.writeCache()
     if (isFirst && checkup?.isOnTrial) run.withdraw = rollout.keepOpen(sourceOf(values))
+    return true
   }
 
   /** Whether an exit with this code is a failure of the values. */
@@ -318,6 +320,10 @@ export class Rolling<Values extends object> {
       probe: probe && ((signal) => probe(run.values, signal)),
       source: () => sourceOf(run.values),
       isUnproven: () => this.#isUnproven(run.values),
+      mayRetreat: () =>
+        (run.isTrial || run.readyAfterMs !== undefined) &&
+        this.#isSuspect(run) &&
+        this.#otherThan(run.values).length > 0,
       onLapse: ({ message, output }) => {
         // The output may quote a value, so it goes only to the log.
         report(['the program is unhealthy', message, output].filter(Boolean).join(': '))
@@ -332,7 +338,7 @@ export class Rolling<Values extends object> {
         this.#options.onStalled()
       },
       onFailure: (cause, reason) => {
-        const isCertain = cause === 'change' || cause === 'rejected'
+        const isCertain = cause !== 'unknown' && cause !== 'doubtful'
         const hasBeenReady = cause === 'doubtful' || run.readyAfterMs !== undefined
         const next = isCertain ? this.failed(reason) : this.#beginRetreat(run, reason, hasBeenReady)
         this.#options.replace(next)
@@ -416,12 +422,11 @@ export class Rolling<Values extends object> {
   }
 
   /** Records an unfinished attempt with values that have been ready. */
-  #noteLapse({ values, readyAfterMs: afterMs = 0 }: Run<Values>): void {
+  #noteLapse({ values }: Run<Values>): void {
     const { rollout, identity, sourceOf } = this.#options
     const { host, pid, nonce } = identity
-    const id = `${readyPrefix}${nonce}-${++this.#lapses}`
-    const attempt = { id, host, pid, phase: 'start' } as const
-    rollout.note(sourceOf(values), { type: 'stopped', attempt, afterMs })
+    const attempt = { id: `${nonce}-${++this.#lapses}`, host, pid, phase: 'stopped' } as const
+    rollout.note(sourceOf(values), { type: 'lapsed', attempt })
   }
 
   #giveUpTurn(): void {

@@ -36,6 +36,7 @@ import {
   needsAttempt,
   type RolloutEvent,
   recordedState,
+  stateOnTrial,
   verdictOn,
   widthFor,
 } from './state/rollout-machine.js'
@@ -43,7 +44,7 @@ import {
   type Attempt,
   firstFailureOf,
   type RolloutRecord,
-  readyPrefix,
+  readyId,
   type Verdict,
 } from './state/rollout-record.js'
 
@@ -52,6 +53,13 @@ const backoff = { firstMs: 250, maxMs: 10_000 }
 const startTimeoutMs = 5000
 /** How often an instance whose change is older than the candidate looks again. */
 const outdatedPauseMs = 1000
+/** The news that is worth telling about values from the cache. */
+const cachedEvents: readonly (RolloutEvent['type'] | undefined)[] = [
+  'failed',
+  'lapsed',
+  'settled',
+  'withdrawn',
+]
 
 export interface RolloutOptions extends FleetOptions {
   readonly clock: Clock
@@ -222,10 +230,12 @@ export class Rollout {
     const warn = (error: unknown): void => this.#warn(error)
     let turn: Turn | undefined
     this.#afterNotes(async () => {
-      while (turn === undefined && !this.#options.newest(change).fromCache) {
+      while (turn === undefined) {
         const reading = await this.#read(change, signal)
-        if (!needsAttempt(reading.record, reading.state)) return
-        turn = await this.#begin(change, reading, { phase: 'start', isReady: true }, signal)
+        const state = stateOnTrial(reading.record, reading.state)
+        if (state === undefined || !needsAttempt(reading.record, state)) return
+        const beginning = { phase: 'start', isReady: true } as const
+        turn = await this.#begin(change, { ...reading, state }, beginning, signal)
       }
     }, warn)
     return () => {
@@ -322,7 +332,7 @@ export class Rollout {
   async #write(change: PrefixSnapshot, event: RolloutEvent | undefined): Promise<void> {
     const signal = this.#closed
     const isCached = this.#options.newest(change).fromCache
-    if (isCached && event?.type !== 'failed' && event?.type !== 'settled') return
+    if (isCached && !cachedEvents.includes(event?.type)) return
     for (;;) {
       const reading = await this.#read(change, signal)
       const { record, revision } = reading
@@ -386,7 +396,7 @@ export class Rollout {
     const { host, pid } = this.#options.identity
     const { record, state, revision } = reading
     const session = await Session.open(this.#leasing(signal))
-    const id = (isReady ? readyPrefix : '') + turnId(session.lease)
+    const id = isReady ? readyId(state, turnId(session.lease)) : turnId(session.lease)
     const attempt = { id, host, pid, phase }
     const from = running?.fromCache === false ? stateOf(running) : undefined
     const began = { type: 'began', attempt, running: from } as const

@@ -5,6 +5,7 @@ import { type ExploreOptions, explore, type Scenario } from '../run/exploration.
 import { SimulatedClock } from '../simulated-clock.js'
 import { Fleet } from './fleet.js'
 import { checkFleet } from './fleet-rules.js'
+import { checkHealth } from './health-rules.js'
 import { provenMs } from './ledger.js'
 import { Operator } from './operator.js'
 import { drawScenario, parseScenario } from './scenario.js'
@@ -55,6 +56,7 @@ function play(seed: number, scenario: Scenario<Feature>, note?: (line: string) =
       fleet.note('the faults stop')
       await stage.operator.finish()
       checkFleet(fleet.ledger)
+      checkHealth(fleet.ledger)
     } catch (error) {
       fleet.ledger.violate('the run fails', error.stack)
     }

@@ -8,6 +8,7 @@ import {
   type PodRecord,
   type Run,
   seconds,
+  servedUntil,
 } from './ledger.js'
 import { behaviourOf, brokenVersion } from './values.js'
 
@@ -62,10 +63,13 @@ function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   const { runs, setup } = ledger
   const storedMs = ledger.storedAt(startMs).atMs
   const isKilled = ({ ending }: Run) =>
-    ending === 'fault' || (ending === 'probed' && setup.has('brutal'))
-  const isServing = ({ readyMs, endMs, ending }: Run) =>
-    readyMs + setup.probingMs < startMs &&
-    endMs > (['fault', 'finished'].includes(ending) ? startMs : storedMs)
+    ['fault', 'oom'].includes(ending) || (ending === 'probed' && setup.has('brutal'))
+  const hasRestarted = ({ pod, life }: Run) =>
+    pod.runs.some((each) => life.fromMs < each.life.fromMs && each.life.fromMs < startMs)
+  const isServing = (run: Run) =>
+    run.readyMs + setup.probingMs < startMs &&
+    run.endMs >
+      (['fault', 'finished'].includes(run.ending) || hasRestarted(run) ? startMs : storedMs)
   const looksAlive = (each: Run) =>
     each.startMs < startMs && startMs < each.endMs + (isKilled(each) ? leaseMs : 0)
   return runs.some((each) => each.id === id && looksAlive(each)) && !runs.some(isServing)
@@ -97,7 +101,9 @@ function checkAttempt(ledger: Ledger, run: Run): void {
   // Fallbacks that were killed, or are from before a new version, make the stored values worth a try.
   const recent = pod.runs.slice(0, pod.runs.indexOf(run)).slice(-2)
   const lacksN = ({ values }: Run) => pod.version === 3 && values.n === undefined
-  if (recent.some((each) => each.ending === 'killed' || lacksN(each))) return
+  const hasMisled = (each: Run) =>
+    each.ending === 'killed' || lacksN(each) || ledger.lacksDatabase(each.startMs, each.endMs)
+  if (recent.some(hasMisled)) return
   if (lacksN(run) && !ledger.hasFallback(pod, run.life.fromMs)) return
   if (ledger.hasFallback(pod, startMs)) {
     const needless = failures.filter(
@@ -135,6 +141,8 @@ function checkFinish(ledger: Ledger, run: Run): void {
 /** Only other stored values are a reason to stop a good program. */
 function checkStop(ledger: Ledger, run: Run): void {
   const { id, atMs } = ledger.storedAt(run.endMs)
+  // One instance finds out whether the last good values fail too, which rule 9 checks.
+  if (ledger.lacksDatabase(run.endMs - 1000, run.endMs)) return
   if (id === run.id && atMs < run.startMs)
     ledger.violate('rule 7, a healthy program is stopped', describe(run))
 }
@@ -145,7 +153,7 @@ function gapsOf(ledger: Ledger, pod: PodRecord) {
   const endMs = Math.min(pod.toMs, ledger.nowMs())
   return [undefined, ...served].map((after, at) => ({
     after,
-    fromMs: after?.endMs ?? pod.fromMs,
+    fromMs: after ? servedUntil(after) : pod.fromMs,
     toMs: Math.min(served[at]?.readyMs ?? endMs, endMs),
   }))
 }
@@ -164,6 +172,7 @@ function checkCapacity(ledger: Ledger): void {
   const restarts = ledger.pods.flatMap((pod) =>
     gapsOf(ledger, pod)
       .filter(({ after }) => after?.ending === 'stopped' && after.behaviour === 'good')
+      .filter(({ fromMs }) => !ledger.lacksDatabase(fromMs - 1000, fromMs))
       .map(({ fromMs, toMs }) => {
         // Beside a new version, a rejection comes and goes, and a restarted instance takes no turn.
         const isMixed = ledger.podsAt(toMs).some(({ version }) => version > pod.version)
@@ -171,7 +180,8 @@ function checkCapacity(ledger: Ledger): void {
           .disturbancesIn(fromMs, toMs)
           .filter(
             (each) =>
-              each.pod === pod && (each.kind === 'signal' || (isMixed && each.kind === 'probe')),
+              each.pod === pod &&
+              (['signal', 'drain'].includes(each.kind) || (isMixed && each.kind === 'probe')),
           )
         // An instance without good values to return to must not hold up their successors.
         const isStuck = !ledger.hasFallback(pod, toMs)

@@ -36,7 +36,7 @@ export class Fleet implements Surroundings {
     const success = Object.entries(kinds).map(([name, kind]) => {
       const key = Buffer.from(storedKey(name))
       if (kind === undefined) return deleteOp({ key })
-      const detectable = kind === 'hang' && !this.setup.has('ready') ? 'crash' : kind
+      const detectable = (!this.setup.has('ready') && { hang: 'crash', sick: 'late' }[kind]) || kind
       return putOp({ key, value: Buffer.from(`${detectable}-${++this.serial}`) })
     })
     await this.clock.complete(this.server.store.txn({ success }, asProgram))
@@ -60,7 +60,7 @@ export class Fleet implements Surroundings {
   }
 
   remove(pod: Pod): void {
-    this.ledger.disturb('signal', pod.record)
+    this.ledger.disturb(pod.isHealthy ? 'drain' : 'signal', pod.record)
     this.pods.splice(this.pods.indexOf(pod), 1)
     pod.remove()
   }

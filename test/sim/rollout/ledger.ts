@@ -7,6 +7,8 @@ import { behaviourOf, idOf, type Kind, type Values } from './values.js'
 export const provenMs = 75_000
 /** How long the report or the turn of a killed process may last. */
 export const leaseMs = 17_000
+/** The most that it takes to see two probes fail, and to tell the fleet. */
+export const lapseMs = 4500
 
 /** A revision that changed the settings. */
 export interface Change {
@@ -36,13 +38,16 @@ export interface Run {
   readonly life: { readonly fromMs: number; readonly log: string[] }
   readonly startMs: number
   readyMs: number
+  /** When its values made it stop serving, although it kept running. */
+  sickMs: number
   endMs: number
-  /** `finished` is an exit with 0. `stopped` is by `run`, `killed` hits only the program, and `fault` hits `run`. */
-  ending?: 'exited' | 'finished' | 'stopped' | 'probed' | 'killed' | 'fault'
+  /** `finished` is an exit with 0. `stopped` is by `run`, `killed` hits only the program, and `fault` and `oom` hit `run`. */
+  ending?: 'exited' | 'finished' | 'stopped' | 'probed' | 'killed' | 'fault' | 'oom'
 }
 
 export interface Disturbance {
-  readonly kind: 'network' | 'signal' | 'probe' | 'crash' | 'arrival'
+  /** `drain` is SIGTERM for a healthy instance. `database` fails all probes, and `ailment` those of one proven program. */
+  readonly kind: 'network' | 'signal' | 'drain' | 'probe' | 'crash' | 'arrival' | 'database' | 'ailment'
   /** Absent if it concerns all. */
   readonly pod?: PodRecord
   readonly fromMs: number
@@ -94,6 +99,10 @@ export class Ledger {
     )
   }
 
+  lacksDatabase(fromMs: number, toMs = fromMs): boolean {
+    return this.disturbancesIn(fromMs, toMs).some(({ kind }) => kind === 'database')
+  }
+
   podsAt(atMs: number): PodRecord[] {
     return this.pods.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
   }
@@ -103,8 +112,17 @@ export class Ledger {
   }
 
   /** How long a run had served by then. */
-  servedMs({ readyMs, endMs }: Run, byMs = this.nowMs()): number {
-    return Math.min(endMs, byMs) - readyMs
+  servedMs(run: Run, byMs = this.nowMs()): number {
+    const outages = this.disturbances.filter(
+      ({ kind, fromMs }) => kind === 'database' && fromMs < run.endMs,
+    )
+    // Its minute starts over after each outage that interrupts it.
+    const sinceMs = outages.reduce(
+      (sinceMs, { fromMs, toMs }) =>
+        fromMs < Math.min(sinceMs + provenMs, byMs) ? Math.max(sinceMs, toMs + 5000) : sinceMs,
+      run.readyMs,
+    )
+    return Math.min(servedUntil(run), byMs) - sinceMs
   }
 
   /** Whether `run` must have seen it become ready by then. */
@@ -160,14 +178,21 @@ export class Ledger {
 
   /** Whether faults since then could pass for a failure: a crash, or two unfinished attempts. */
   mayLookBad(sinceMs: number, untilMs = this.nowMs()): boolean {
-    const faults = this.disturbancesIn(sinceMs, untilMs).filter(({ kind }) => kind !== 'arrival')
+    const faults = this.disturbancesIn(sinceMs, untilMs).filter(
+      ({ kind }) => !['arrival', 'drain', 'ailment'].includes(kind),
+    )
     return faults.length > 1 || faults[0]?.kind === 'crash'
   }
 }
 
 /** Whether the values ended it, or made something end it. */
-export function hasFailed({ ending, behaviour }: Run): boolean {
-  return ending === 'exited' || (behaviour === 'hang' && ['stopped', 'probed'].includes(ending))
+export function hasFailed({ ending, behaviour, sickMs }: Run): boolean {
+  const isStuck = behaviour === 'hang' || sickMs < Infinity
+  return ['exited', 'oom'].includes(ending) || (isStuck && ['stopped', 'probed'].includes(ending))
+}
+
+export function servedUntil({ sickMs, endMs }: Run): number {
+  return Math.min(sickMs, endMs)
 }
 
 export const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`

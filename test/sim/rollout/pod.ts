@@ -5,7 +5,7 @@ import { HookError } from '../../../src/cli/commands/transfer/shell-hook.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
-import type { Ledger, PodRecord, Run } from './ledger.js'
+import { type Ledger, type PodRecord, type Run, servedUntil } from './ledger.js'
 import { SimulatedProgram } from './program.js'
 import type { Server } from './server.js'
 import type { Setup } from './setup.js'
@@ -58,6 +58,13 @@ export class Pod {
 
   get isServing(): boolean {
     return this.program?.isServing === true
+  }
+
+  /** Whether it serves, and its recent probes have passed. */
+  get isHealthy(): boolean {
+    const { ledger, clock } = this.fleet
+    const isSeen = this.isServing && this.program.run.readyMs < clock.nowMs() - 500
+    return isSeen && !ledger.lacksDatabase(clock.nowMs() - 5000, clock.nowMs())
   }
 
   /** Signals `run`, which the supervisor then restarts. SIGKILL also hits the program. */
@@ -136,6 +143,7 @@ export class Pod {
         ledger,
         process,
         random,
+        () => this.signal('SIGKILL', 'oom'),
       )
       this.note(`starts version ${this.version} with "${program.run.id}"`)
       void program.exited.then((code) => this.note(`its program exits with ${code}`))
@@ -160,7 +168,8 @@ export class Pod {
   /** Acts once the program has not served for too long, counted from the start of `run`. */
   private probeLiveness(life: Life, bornMs: number): void {
     const { clock, setup, ledger } = this.fleet
-    const servedMs = this.record.runs.findLast(({ readyMs }) => readyMs < Infinity)?.endMs ?? 0
+    const served = this.record.runs.findLast(({ readyMs }) => readyMs < Infinity)
+    const servedMs = served ? servedUntil(served) : 0
     const leftMs = Math.max(bornMs, servedMs) + setup.livenessMs - clock.nowMs()
     if (leftMs > 0) {
       const delayMs = Math.ceil(Math.min(leftMs, setup.livenessMs))
@@ -169,7 +178,7 @@ export class Pod {
     }
     this.note('fails its liveness probe')
     // The probe can also hit a good start that follows a bad one.
-    if (life.program?.run.behaviour !== 'hang') ledger.disturb('probe', this.record)
+    if (!['hang', 'sick'].includes(life.program?.run.behaviour)) ledger.disturb('probe', this.record)
     this.signal(setup.has('brutal') ? 'SIGKILL' : 'SIGTERM', 'probed')
   }
 

@@ -14,6 +14,7 @@ export class SimulatedProgram implements Program {
   private exit: (code: number) => void
   /** When the next probe fails although the program serves. */
   private blipMs = Infinity
+  private ailsUntilMs = 0
 
   constructor(
     environment: Environment,
@@ -22,11 +23,12 @@ export class SimulatedProgram implements Program {
     private readonly ledger: Ledger,
     private readonly process: SimulatedProcess,
     private readonly random: Random,
+    killContainer: () => void,
   ) {
     const { setup, nowMs } = ledger
     const values = Object.fromEntries(keys.map((key) => [key, environment.get(key.toUpperCase())]))
     const behaviour = behaviourOf(values, pod.version)
-    const times = { startMs: nowMs(), readyMs: Infinity, endMs: Infinity }
+    const times = { startMs: nowMs(), readyMs: Infinity, sickMs: Infinity, endMs: Infinity }
     this.run = { pod, values, id: idOf(values), behaviour, life, ...times }
     for (const { runs } of [ledger, pod]) runs.push(this.run)
     this.exited = new Promise((resolve) => {
@@ -39,16 +41,35 @@ export class SimulatedProgram implements Program {
     process.schedule(startMs, () => {
       if (this.run.ending === undefined) this.run.readyMs = nowMs()
     })
+    if (behaviour === 'sick' || behaviour === 'oom')
+      process.schedule(setup.strikeMs, () => {
+        if (this.run.ending !== undefined) return
+        if (behaviour === 'oom') killContainer()
+        else this.run.sickMs = nowMs()
+      })
     if (setup.probingMs > setup.minReadyMs)
       this.blipMs = nowMs() + startMs + random.below(setup.minReadyMs - 500)
   }
 
   get isServing(): boolean {
-    return this.run.readyMs < Infinity && this.run.ending === undefined
+    const { readyMs, sickMs, ending } = this.run
+    return readyMs < Infinity && sickMs === Infinity && ending === undefined
+  }
+
+  /** Fails one probe, if `--min-ready` is over. */
+  blip(): void {
+    if (this.ledger.hasWorked(this.run)) this.blipMs = this.ledger.nowMs()
+  }
+
+  ail(durationMs: number): void {
+    this.ledger.disturb('ailment', this.run.pod, durationMs)
+    this.ailsUntilMs = this.ledger.nowMs() + durationMs
   }
 
   passesProbe(): boolean {
-    if (this.ledger.nowMs() < this.blipMs) return this.isServing
+    const nowMs = this.ledger.nowMs()
+    if (nowMs < this.ailsUntilMs || this.ledger.lacksDatabase(nowMs)) return false
+    if (nowMs < this.blipMs) return this.isServing
     this.blipMs = Infinity
     return false
   }

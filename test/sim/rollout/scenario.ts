@@ -18,7 +18,11 @@ const shares: Record<Feature, number> = {
   restricted: 30,
   etcd: 10,
   flaky: 40,
+  creeping: 30,
 }
+
+/** These look like failures, and must not get a good change rejected. */
+const lookAlikes = ['blip', 'finish', 'term', 'replace', 'scale', 'upgrade', 'database', 'ail']
 
 export function drawScenario(seed: number, members?: number): Scenario<Feature> {
   const { below } = seededRandom(seed)
@@ -42,7 +46,15 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
     below(10) === 0
       ? [...draw('prepare'), ...any(below(2)), ...draw(pick(['upgrade', 'migrate', 'migrate']))]
       : [...draw('set'), ...any(below(5))]
-  const drawn = [...any(below(2)), ...incident(), ...(below(3) === 0 ? incident() : [])]
+  const falseAlarm = () => [
+    `set ${operands.keys()} good`,
+    `sleep ${operands.seconds()}`,
+    ...Array.from({ length: 1 + below(4) }, () => draw(pick(lookAlikes))).flat(),
+  ]
+  const drawn =
+    below(5) === 0
+      ? falseAlarm()
+      : [...any(below(2)), ...incident(), ...(below(3) === 0 ? incident() : [])]
   const chosen = features.filter((feature) => below(100) < shares[feature])
   const scenario = { size: members ?? size(), features: chosen, steps: drawn }
   // In half of the seeds, the programs are jobs that finish amid the other steps.

@@ -19,6 +19,8 @@ export const features = [
   'etcd',
   /** Each program fails one probe during `--min-ready`, and `--ready-timeout` has only 3 s to spare. */
   'flaky',
+  /** `sick` and `oom` strike 44 s after the start, instead of 4 s after `--min-ready`. */
+  'creeping',
 ] as const
 
 export type Feature = (typeof features)[number]
@@ -43,6 +45,11 @@ export class Setup {
   /** The most that `--min-ready` takes for a good program, since a failed probe starts it over. */
   get probingMs(): number {
     return this.minReadyMs * (this.has('flaky') && this.has('ready') ? 2 : 1)
+  }
+
+  /** How long after its start `sick` or `oom` strikes a program. */
+  get strikeMs(): number {
+    return this.has('creeping') ? 44_000 : this.startMs + this.probingMs + 4000
   }
 
   get readyTimeoutMs(): number | undefined {

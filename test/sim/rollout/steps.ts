@@ -2,6 +2,7 @@
 // Time passes only in the steps that say so, so that changes and faults overlap.
 
 import type { Fleet } from './fleet.js'
+import { provenMs } from './ledger.js'
 import type { Operator } from './operator.js'
 import { behaviourOf, brokenVersion, type Kind } from './values.js'
 
@@ -23,7 +24,7 @@ function step(weight: number, takes: Step['takes'], run: Step['run']): Step {
 function signal(name: 'SIGTERM' | 'SIGKILL'): Step {
   return step(4, ['pod'], ({ fleet }, which) => {
     const pod = fleet.pod(which)
-    fleet.ledger.disturb('signal', pod.record)
+    fleet.ledger.disturb(name === 'SIGTERM' && pod.isHealthy ? 'drain' : 'signal', pod.record)
     pod.signal(name)
   })
 }
@@ -58,6 +59,17 @@ export const steps: Record<string, Step> = {
       fleet.clock.schedule(delayMs, () => {
         for (const { program } of fleet.pods) program?.finish()
       })
+  }),
+  /** One program fails a single probe. */
+  blip: step(2, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.blip()),
+  /** For that long, all probes fail. The liveness probe does not need the database. */
+  database: step(4, ['seconds'], ({ fleet }, seconds) => {
+    if (fleet.setup.has('ready')) fleet.ledger.disturb('database', undefined, Number(seconds) * 1000)
+  }),
+  /** One program that is past its first minute fails its probes for that long, or until it is stopped. */
+  ail: step(2, ['pod', 'seconds'], ({ fleet }, which, seconds) => {
+    const { program } = fleet.pod(which)
+    if (program && fleet.ledger.servedMs(program.run) >= provenMs) program.ail(Number(seconds) * 1000)
   }),
   /** The new pod has no cache. */
   replace: step(4, ['pod'], ({ fleet }, which) => {

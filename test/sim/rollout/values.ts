@@ -6,8 +6,11 @@ export const reportPrefix = 'app/instances/'
 /** `x` and `y` are secrets. Version 1 of the program crashes if `n` is set, and version 3 unless it is. */
 export const keys = ['a', 'b', 'n', 'x', 'y']
 
-/** `soon` exits 2 s after it is ready, and `late` 45 s after its start. */
-export const kinds = ['good', 'crash', 'hang', 'soon', 'late'] as const
+/**
+ * `soon` exits 2 s after it is ready, and `late` 45 s after its start. After `--min-ready`, `sick` stops
+ * serving but keeps running, and `oom` gets its container killed, `run` included.
+ */
+export const kinds = ['good', 'crash', 'hang', 'soon', 'sick', 'oom', 'late'] as const
 export type Kind = (typeof kinds)[number]
 
 /** Each value is a kind and a serial number, such as `hang-3`. */

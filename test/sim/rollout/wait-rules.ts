@@ -4,6 +4,7 @@ import {
   type Change,
   hasFailed,
   type Ledger,
+  lapseMs,
   leaseMs,
   type PodRecord,
   provenMs,
@@ -197,7 +198,7 @@ function isFirstFailureMoot(ledger: Ledger, change: Change): boolean {
       run.readyMs < Infinity || (!setup.has('ready') && run.endMs > run.startMs + 3000)
     const at = indexOf(run)
     // The report of a killed process still says that it runs.
-    const lingerMs = run.ending === 'fault' ? leaseMs : 0
+    const lingerMs = ['fault', 'oom'].includes(run.ending) ? leaseMs : 0
     return (
       lookedReady &&
       at >= first &&
@@ -215,7 +216,8 @@ function countCurrent(ledger: Ledger, { fromMs }: WaitResult): number {
   const isCounted = (run: Run): boolean => {
     const readyMs = setup.has('ready') ? run.readyMs : run.startMs
     if (readyMs + setup.minReadyMs > Math.min(nowMs, run.endMs)) return false
-    const mayLinger = run.ending === 'fault' || run.ending === 'probed'
+    if (isKnownSick(ledger, run)) return false
+    const mayLinger = ['fault', 'probed', 'oom'].includes(run.ending)
     const lingerMs =
       mayLinger || ledger.wasOffline(run.pod, run.endMs - leaseMs, nowMs) ? leaseMs : 1000
     return nowMs <= run.endMs + lingerMs || ledger.wasOffline(run.pod, nowMs - leaseMs, nowMs)
@@ -230,6 +232,16 @@ function countCurrent(ledger: Ledger, { fromMs }: WaitResult): number {
     },
   )
   return Math.max(...counts)
+}
+
+/** Whether its report must say by now that it is unhealthy. Without other values, it is not probed. */
+function isKnownSick(ledger: Ledger, { pod, startMs, sickMs, endMs }: Run): boolean {
+  const nowMs = ledger.nowMs()
+  return (
+    sickMs + lapseMs < Math.min(nowMs, endMs) &&
+    ledger.hasFallback(pod, startMs) &&
+    !ledger.wasOffline(pod, startMs, nowMs)
+  )
 }
 
 function hasLongBeenCurrent(ledger: Ledger, { expected }: WaitResult): boolean {

@@ -229,7 +229,7 @@ export class Supervisor {
   }
 
   #pass(environment: Environment): void {
-    this.#options.rolling?.ready(environment)
+    if (this.#options.rolling?.ready(environment) === false) return
     this.#options.onApplied?.(environment)
   }
 

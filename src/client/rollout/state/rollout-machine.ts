@@ -10,6 +10,8 @@ import {
   isFirstFailureLate,
   type RolloutRecord,
   ranWellOf,
+  readyAttemptsAt,
+  readyId,
   recordLimits,
   type Verdict,
   wasReady,
@@ -31,6 +33,8 @@ export type RolloutEvent =
   /** The program was not started after all. */
   | { readonly type: 'withdrawn'; readonly id: string }
   | { readonly type: 'stopped'; readonly attempt: Attempt; readonly afterMs: number }
+  /** A program that had been ready was unhealthy, and has been stopped without a verdict. */
+  | { readonly type: 'lapsed'; readonly attempt: Attempt }
   | {
       readonly type: 'ready'
       readonly afterMs: number
@@ -84,11 +88,20 @@ export function mayFollow(record: RolloutRecord, state: SettingsState): boolean 
   return candidate?.readyMs !== undefined && candidate.verdict === undefined
 }
 
-/** Whether an instance that has become ready with this state should keep an attempt open. */
-export function needsAttempt(record: RolloutRecord, state: SettingsState): boolean {
-  const attempts = candidateAt(record, state)?.attempts ?? []
-  const hasRoom = attempts.length < maxUnfinished
-  return hasRoom && mayFollow(record, state) && !isSameState(state, record.good)
+/** The record's version of this state, if instances are starting with it and it has yet to last a minute. */
+export function stateOnTrial(
+  record: RolloutRecord,
+  state: SettingsState,
+): SettingsState | undefined {
+  const { candidate, worked, good } = record
+  if (isSameState(state, good)) return undefined
+  if (candidate?.verdict) return worked.find((each) => isSameState(each, state))
+  return mayFollow(record, state) ? candidate?.state : undefined
+}
+
+/** Whether an instance that has become ready with this {@link stateOnTrial} should keep an attempt open. */
+export function needsAttempt({ candidate }: RolloutRecord, state: SettingsState): boolean {
+  return readyAttemptsAt(state, candidate?.attempts ?? []).length < maxUnfinished
 }
 
 /** The control group: instances that run earlier values, and say how their probes fare. */
@@ -111,7 +124,8 @@ export function causeOfLapse(
   state: SettingsState,
   { up, down, isRetreating }: Witnesses,
 ): Cause {
-  if (verdictOn(record, state)) return 'rejected'
+  const hasFailed = candidateAt(record, state) ? verdictOn(record, state) : isInDoubt(record, state)
+  if (hasFailed) return 'rejected'
   if (up > down) return 'change'
   if (down > 0) return 'outage'
   if (isRetreating) return 'pending'
@@ -176,6 +190,15 @@ export function advance(
   if (event.type === 'withdrawn') {
     return withAttempts(before, (attempts) => attempts.filter(({ id }) => id !== event.id))
   }
+  if (event.type === 'lapsed') {
+    const state = stateOnTrial(before, seen)
+    if (state === undefined) return before
+    const attempt = { ...event.attempt, id: readyId(state, event.attempt.id) }
+    return withAttempts(before, (attempts) => replaced(attempts, attempt))
+  }
+  if (event.type === 'began' && wasReady(event.attempt)) {
+    return withAttempts(before, (attempts) => replaced(attempts, event.attempt))
+  }
   const candidate = isOutdated(before, seen)
     ? undefined
     : (candidateAt(before, seen) ?? { state: seen, attempts: [] })
@@ -184,13 +207,14 @@ export function advance(
   switch (event.type) {
     case 'began': {
       const { attempt, running } = event
-      if (candidate === undefined) return record
+      if (candidate === undefined || candidate.verdict) return record
       // The record may be new, or may have been deleted.
       const worked = running && !ranWellOf(record) ? [running] : record.worked
       return withAttempts({ ...record, worked }, (attempts) => replaced(attempts, attempt))
     }
     case 'stopped':
-      return candidate ? stopped(record, candidate, event.attempt, event.afterMs) : record
+      if (candidate === undefined || candidate.verdict) return record
+      return stopped(record, candidate, event.attempt, event.afterMs)
     case 'stranded':
       if (candidate?.verdict === undefined) return before
       return { ...record, candidate: { ...candidate, stranded: event.host } }
@@ -203,8 +227,13 @@ export function advance(
 
 /** Marks the attempts whose key under `turns/` is gone as unfinished. */
 export function swept(record: RolloutRecord, turns: readonly string[]): RolloutRecord {
+  // Sweeping those of a rejected start would only make every reader write.
+  const isSettled = (attempt: Attempt) =>
+    record.candidate?.verdict && !record.worked.some((each) => readyAttemptsAt(each, [attempt])[0])
   return withAttempts(record, (attempts) =>
-    attempts.map((each) => (turns.includes(each.id) ? each : { ...each, phase: 'stopped' })),
+    attempts.map((each) =>
+      turns.includes(each.id) || isSettled(each) ? each : { ...each, phase: 'stopped' },
+    ),
   )
 }
 
@@ -232,23 +261,31 @@ function replaced(attempts: readonly Attempt[], attempt: Attempt): Attempt[] {
   return [...attempts.filter(({ id }) => id !== attempt.id), attempt]
 }
 
-/** The attempts of a rejected candidate stay as they are. */
+/** Two unfinished attempts fail their state: the candidate, or a fallback once that is rejected. */
 function withAttempts(
   record: RolloutRecord,
   change: (attempts: readonly Attempt[]) => readonly Attempt[],
 ): RolloutRecord {
   const { candidate } = record
-  if (candidate === undefined || candidate.verdict !== undefined) return record
+  if (candidate === undefined) return record
+  const attemptsAt = (state: SettingsState, all: readonly Attempt[]) =>
+    candidate.verdict ? readyAttemptsAt(state, all) : all
+  const states = candidate.verdict ? record.worked : [candidate.state]
   const attempts = change(candidate.attempts)
   const next = { ...record, candidate: { ...candidate, attempts } }
-  const unfinished = attempts.filter(({ phase }) => phase === 'stopped')
-  if (unfinished.length < maxUnfinished) return next
+  for (const state of states) {
+    const unfinished = attemptsAt(state, attempts).filter(({ phase }) => phase === 'stopped')
+    if (unfinished.length >= maxUnfinished) return failed(next, state, verdictFor(unfinished))
+  }
+  return next
+}
+
+function verdictFor(unfinished: readonly Attempt[]): Verdict {
   const { host, pid } = unfinished.at(-1) as Attempt
   const [kind, what] = unfinished.some(wasReady)
     ? (['crashed', 'ended before the program had stayed healthy for a minute'] as const)
     : (['unfinished', 'were stopped before the program was ready'] as const)
-  const reason = `${maxUnfinished} attempts ${what}`
-  return failed(next, candidate.state, { kind, reason, host, pid })
+  return { kind, reason: `${maxUnfinished} attempts ${what}`, host, pid }
 }
 
 /** Once a change has worked, only a start that looked stuck counts, so that a scale-down does not. */
@@ -261,9 +298,8 @@ function stopped(
   const others = attempts.filter(({ id }) => id !== attempt.id)
   const isStuck =
     readyMs === undefined ? others.length < attempts.length : afterMs > readyMs + slackMs
-  const counts = isStuck || wasReady(attempt)
   return withAttempts(record, () =>
-    counts ? [...others, { ...attempt, phase: 'stopped' }] : others,
+    isStuck ? [...others, { ...attempt, phase: 'stopped' }] : others,
   )
 }
 

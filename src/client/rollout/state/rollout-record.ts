@@ -17,7 +17,7 @@ export const recordLimits = {
   reasonBytes: 1024,
 }
 
-/** Begins the ID of an attempt whose program has been ready. Its key holds no turn. */
+/** Begins the ID of an attempt whose program has been ready, see {@link readyId}. Its key holds no turn. */
 export const readyPrefix = 'ready-'
 
 /** A run of the program with the candidate that has no outcome yet. */
@@ -74,6 +74,15 @@ export interface RolloutRecord {
 export type ParsedRecord =
   | { readonly record: RolloutRecord }
   | { readonly problem: string; readonly isNewer?: boolean }
+
+/** The ID names the state, because the attempts beside a rejected candidate are about its fallbacks. */
+export function readyId({ revision }: SettingsState, unique: string): string {
+  return `${readyPrefix}${revision}-${unique}`
+}
+
+export function readyAttemptsAt(state: SettingsState, attempts: readonly Attempt[]): Attempt[] {
+  return attempts.filter(({ id }) => id.startsWith(readyId(state, '')))
+}
 
 export function wasReady({ id }: Attempt): boolean {
   return id.startsWith(readyPrefix)
