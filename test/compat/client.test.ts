@@ -4,6 +4,7 @@ import { type Client, connect } from '../../src/client.js'
 import { CompactionRequest, CompactionResponse } from '../../src/wire/index.js'
 import { take } from '../client/client-fixture.js'
 import { testConfigCases } from '../client/config/config-cases.js'
+import { testRollingCases } from '../client/config/rolling-cases.js'
 import { testKeyValueCases } from '../client/key-value-cases.js'
 import { testReportCases } from '../client/rollout/report-cases.js'
 import { startEtcd } from '../support/member-process.js'
@@ -43,6 +44,7 @@ testKeyValueCases(() => ({
 }))
 testConfigCases(() => client)
 testReportCases(() => client)
+testRollingCases(() => client)
 
 test('reads at a revision and ignores a reason, but explains that etcd has no times', async () => {
   const at = await client.put('past', 'old', { reason: 'für etcd' })

@@ -42,7 +42,7 @@ export interface ConfigOptions<Value = unknown> extends LiveOptions {
   readonly report?: string | undefined
   /**
    * Makes the instances that share `report` and the prefixes take a change in turns, one first and
-   * then a quarter at a time. A failed listener, a failing `ready` or two crashes reject it, and
+   * then a quarter at a time. A failed listener, a failing `ready` or a crash rejects it, and
    * `value` returns to the last good object. Needs `report`.
    */
   readonly rolling?: boolean | RollingConfigOptions<Value> | undefined
@@ -138,7 +138,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     const stored = prefixes.map((each) => context.keys.encode(each))
     const place = placeOf(context, options.report, stored, host)
     const reporter = place?.reporter
-    const rolling = turns && place && config.#rollingOf(turns, place, host)
+    const rolling = turns && place && config.#rollingOf(turns, place, cacheFile, host)
     config.#reporter = reporter
     config.#rolling = rolling
     let removeFarewell: (() => void) | undefined
@@ -148,7 +148,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     const opening = LivePrefixes.open({
       calls,
       clock,
-      cacheFile: host.cache ?? cacheFile,
+      cacheFile: cacheFile === undefined ? undefined : host.cacheAt(cacheFile),
       signal,
       prefixes: stored,
       required: required.map((each) => context.keys.encode(each)),
@@ -209,7 +209,10 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     return this.#live?.inSync ?? false
   }
 
-  /** Why the stored configuration is rejected, for as long as `value` is an older one. With `rolling`, also why the fleet rejects it. */
+  /**
+   * Why the stored configuration is rejected, for as long as `value` is an older one. With `rolling`,
+   * that may have happened on another instance.
+   */
   get error(): UnreadableValueError | undefined {
     return (this.#live?.error ?? this.#rolling?.error) as UnreadableValueError | undefined
   }
@@ -232,6 +235,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   #rollingOf(
     { minReadyMs, ready }: RollingConfigOptions<Value>,
     place: Place,
+    cacheFile: string | undefined,
     host: ConfigHost,
   ): RollingConfig<Validated<Value>, Value> {
     const { calls, clock } = this.#context.connection
@@ -241,6 +245,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       calls,
       clock,
       host,
+      cacheFile,
       minReadyMs,
       ready,
       isSame: (a, b) => isDeepStrictEqual(a.input, b.input),

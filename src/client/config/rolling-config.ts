@@ -7,7 +7,11 @@ import type { StoreCalls } from '../concurrency/index.js'
 import { Membership } from '../rollout/membership.js'
 import { patienceOf, readinessOf } from '../rollout/readiness.js'
 import type { Identity, Reporter } from '../rollout/reporter.js'
+import { stateOf } from '../rollout/state/instance-report.js'
+import { isSameState } from '../rollout/state/rollout-machine.js'
+import type { Candidate } from '../rollout/state/rollout-record.js'
 import type { ConfigHost } from './config-host.js'
+import { CrashNote } from './crash-note.js'
 import type { LivePrefixes } from './live-prefixes.js'
 import { hasSameContents, type PrefixSnapshot } from './prefix-snapshot.js'
 import { QuietPeriod } from './quiet-period.js'
@@ -18,6 +22,8 @@ const timeoutMs = patienceOf({ timeoutMs: undefined })
 const rejoinPauseMs = 1000
 /** Higher codes stand for signals, and so for a request to stop. */
 const maxFailingCode = 128
+/** A service that fails may close its configuration first. Its exit counts for this long afterward. */
+const shutdownMs = 30_000
 
 interface Offer {
   readonly snapshot: PrefixSnapshot
@@ -27,6 +33,7 @@ export interface RollingConfigSettings<Values, Value> extends RollingConfigOptio
   readonly calls: StoreCalls
   readonly clock: Clock
   readonly host: ConfigHost
+  readonly cacheFile: string | undefined
   readonly identity: Identity
   readonly reporter: Reporter
   /** The stored prefix of the reports. */
@@ -48,6 +55,9 @@ export class RollingConfig<Values extends Offer, Value> {
   readonly #settings: RollingConfigSettings<Values, Value>
   readonly #closed = new CancelSource()
   readonly #quiet: QuietPeriod
+  readonly #note: CrashNote | undefined
+  /** What a failing exit would have meant when the instance left its fleet. */
+  #lastWill: Candidate | undefined
   #member: Membership<Values>
   #live: LivePrefixes | undefined
   #offered: Values | undefined
@@ -64,10 +74,11 @@ export class RollingConfig<Values extends Offer, Value> {
   #thrown: unknown
   /** Joining or leaving the fleet. */
   #moving: Promise<unknown> = Promise.resolve()
-  #stopListening = (): void => {}
 
   constructor(settings: RollingConfigSettings<Values, Value>) {
+    const { cacheFile, host, prefixes } = settings
     this.#settings = settings
+    if (cacheFile !== undefined) this.#note = new CrashNote(host.noteBeside(cacheFile), prefixes)
     this.#member = this.#newMembership()
     this.#quiet = new QuietPeriod(settings.clock, () => {
       this.#wanted = this.#offered
@@ -91,8 +102,14 @@ export class RollingConfig<Values extends Offer, Value> {
   async start(live: LivePrefixes): Promise<void> {
     if (this.#closed.aborted) return
     this.#live = live
-    this.#stopListening = this.#settings.host.onIdle(() => this.#rejoin(true))
-    await this.#join(this.#member.start(live, this.#offered as Values, this.#closed))
+    const { clock, host } = this.#settings
+    const ignoreIdling = host.onIdle(() => this.#rejoin(true))
+    const ignoreExit = this.#note && host.onExit((code) => this.#exit(code))
+    this.#closed.addEventListener('abort', () => {
+      ignoreIdling()
+      if (ignoreExit) clock.schedule(shutdownMs, ignoreExit)
+    })
+    await this.#join(this.#choose(live))
   }
 
   /** Sets the stored values, which the service gets in its turn. */
@@ -111,7 +128,6 @@ export class RollingConfig<Values extends Offer, Value> {
   async close(): Promise<void> {
     if (!this.#closed.aborted) {
       this.#closed.abort(undefined)
-      this.#stopListening()
       this.#leave(false)
     }
     await this.#moving
@@ -137,6 +153,35 @@ export class RollingConfig<Values extends Offer, Value> {
     })
   }
 
+  /** Returns the first values, after passing on what the last process could not. */
+  async #choose(live: LivePrefixes): Promise<Values> {
+    const crash = await this.#note?.take()
+    const isMeant = (each: PrefixSnapshot): boolean => isSameState(stateOf(each), crash?.state)
+    const snapshot = [live.snapshot, ...live.kept].find(isMeant)
+    if (crash && snapshot) this.#member.passOn(snapshot, crash)
+    let offered = this.#offered as Values
+    const [newest, earlier] = live.kept
+    if (crash?.verdict && newest && earlier && isMeant(newest)) {
+      live.keepBoth(earlier, undefined)
+      if (offered.snapshot === newest)
+        offered = (await this.#settings.fallbackOf(earlier)) ?? offered
+    }
+    return this.#member.start(live, offered, this.#closed)
+  }
+
+  #exit(code: number): void {
+    const will = this.#applied === undefined ? this.#lastWill : this.#will()
+    if (will && code > 0 && code <= maxFailingCode) this.#note?.leave(will)
+  }
+
+  #will(): Candidate | undefined {
+    return this.#member.rolling.ifCrashed(`the process crashed ${this.#when()}`)
+  }
+
+  #when(): string {
+    return this.#trial === undefined ? 'within a minute of the change' : 'before it was ready'
+  }
+
   async #join(choosing: Promise<Values>): Promise<void> {
     this.#moving = choosing
     const first = await choosing
@@ -157,15 +202,17 @@ export class RollingConfig<Values extends Offer, Value> {
     // After a failure, the remaining listeners get that change before any gets the return.
     await Promise.resolve()
     if (signal.aborted) return
-    const timer = clock.schedule(timeoutMs, () => {
-      if (!signal.aborted)
-        rolling.overdue(`a change listener did not finish within ${timeoutMs / 1000} s`)
-    })
+    const fail = (problem: string): void => {
+      if (!signal.aborted) this.#replace(rolling.failed(`a change listener ${problem}`))
+    }
+    const timer = clock.schedule(timeoutMs, () =>
+      fail(`did not finish within ${timeoutMs / 1000} s`),
+    )
     publish(values, (works) => {
       timer.cancel()
-      if (signal.aborted) return
       // The exception can quote a value.
-      if (!works) return this.#replace(rolling.failed('a change listener failed; see the log'))
+      if (!works) fail('failed; see the log')
+      if (signal.aborted) return
       const options = {
         clock,
         timeoutMs,
@@ -267,13 +314,14 @@ export class RollingConfig<Values extends Offer, Value> {
   #leave(isIdle: boolean): void {
     const [member, applied, wasReady] = [this.#member, this.#applied, this.#trial === undefined]
     const { rolling } = member
+    const when = this.#when()
+    this.#lastWill = this.#will()
     this.#interrupt()
     this.#quiet.cancel()
     this.#applied = undefined
     const code = this.#settings.host.exitCode()
     const hasExited = applied !== undefined && (code === 0 ? isIdle : code <= maxFailingCode)
     if (hasExited && rolling.minds(code)) {
-      const when = wasReady ? 'within a minute of the change' : 'before it was ready'
       rolling.failed(`the process exited with code ${code} ${when}`)
     } else if (hasExited && code === 0) {
       if (wasReady) rolling.finished()

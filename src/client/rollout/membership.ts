@@ -8,6 +8,7 @@ import { patienceOf, type ReadinessOptions } from './readiness.js'
 import type { Reporter } from './reporter.js'
 import { Rolling, type RollingOptions } from './rolling.js'
 import { Rollout, type RolloutOptions } from './rollout.js'
+import type { Candidate } from './state/rollout-record.js'
 
 type Wired = 'rollout' | 'patienceMs' | 'keep' | 'onHealth' | 'onRejected' | 'onLifted'
 
@@ -26,9 +27,11 @@ export class Membership<Values extends object> {
   /** See {@link loneFleetCheck}. */
   readonly checkFleets: () => void
   readonly #rollout: Rollout
+  readonly #sourceOf: (values: Values) => PrefixSnapshot
 
   constructor(options: MembershipOptions<Values>) {
     const { calls, under, prefixes, reporter, live, onVerdict, onWarning } = options
+    this.#sourceOf = options.sourceOf
     this.#rollout = new Rollout({ ...options, newest: (each) => live()?.newest(each) ?? each })
     this.rolling = new Rolling({
       ...options,
@@ -50,9 +53,17 @@ export class Membership<Values extends object> {
     return (await this.#rollout.fallbacks(undefined, [], signal)).snapshots
   }
 
+  /** Tells the fleet what `Rolling.ifCrashed` returned in an earlier process. Call it before the start. */
+  passOn(snapshot: PrefixSnapshot, { verdict, stranded: host }: Candidate): void {
+    this.#rollout.note(
+      snapshot,
+      verdict ? { type: 'failed', verdict, isBelated: true } : { type: 'stranded', host },
+    )
+  }
+
   /** Chooses the first values. `offered` are those of the last accepted snapshot. */
   start(live: LivePrefixes, offered: Values, signal: CancelSignal): Promise<Values> {
-    const isStored = !live.snapshot.fromCache && live.error === undefined
+    const isStored = !this.#sourceOf(offered).fromCache && live.error === undefined
     return this.rolling.start(offered, isStored, live.kept, signal)
   }
 

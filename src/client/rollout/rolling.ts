@@ -8,7 +8,8 @@ import type { Probe } from './readiness.js'
 import type { Identity } from './reporter.js'
 import { Retreat } from './retreat.js'
 import type { Turn } from './rollout.js'
-import type { Attempt, Verdict } from './state/rollout-record.js'
+import { stateOf } from './state/instance-report.js'
+import type { Attempt, Candidate, Verdict } from './state/rollout-record.js'
 
 /** By how much a start may be slower than the last one before it looks stuck. */
 const slackMs = 1000
@@ -270,6 +271,18 @@ export class Rolling<Values extends object> {
       isTrial: true,
       isRetrial: skipped.isRejected,
     })
+  }
+
+  /** What a failure would mean now, for a process that cannot outlive its program to say so. */
+  ifCrashed(reason: string): Candidate | undefined {
+    const { identity, sourceOf } = this.#options
+    const { values, checkup, readyAfterMs, hasEnded } = this.#run
+    const { host, pid } = identity
+    const about = (each: Values) => ({ state: stateOf(sourceOf(each)), attempts: [] })
+    if (checkup === undefined || hasEnded || !this.minds(1)) return undefined
+    const kind = readyAfterMs === undefined ? 'failed' : 'crashed'
+    if (checkup.isOnTrial) return { ...about(values), verdict: { kind, reason, host, pid } }
+    return this.#skipped && { ...about(this.#skipped.values), stranded: host }
   }
 
   /** The values that have worked, other than those that the program has. */

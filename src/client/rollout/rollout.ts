@@ -135,6 +135,7 @@ export class Rollout {
       { snapshots: cached, good: cached.at(-1) },
       signal,
       async (signal) => {
+        await abortable(this.#noted, signal)
         const reading = await this.#keys.read(signal)
         const about = stored && (await this.#keys.about(stored, reading, signal))
         const { record } = about ?? reading

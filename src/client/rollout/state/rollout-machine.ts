@@ -46,7 +46,8 @@ export type RolloutEvent =
   | { readonly type: 'settled' }
   /** The last good values have failed on this host. Without one, that host has had its retrial. */
   | { readonly type: 'stranded'; readonly host: string | undefined }
-  | { readonly type: 'failed'; readonly verdict: Verdict }
+  /** A *belated* failure is that of an earlier process, and may be of any age. */
+  | { readonly type: 'failed'; readonly verdict: Verdict; readonly isBelated?: boolean }
 
 /** What the leased keys beside the record say. */
 export interface Traffic {
@@ -199,6 +200,8 @@ export function advance(
   if (event.type === 'began' && wasReady(event.attempt)) {
     return withAttempts(before, (attempts) => replaced(attempts, event.attempt))
   }
+  if (event.type === 'failed' && event.isBelated && isOvertaken(before, seen, event.verdict))
+    return before
   const candidate = isOutdated(before, seen)
     ? undefined
     : (candidateAt(before, seen) ?? { state: seen, attempts: [] })
@@ -255,6 +258,13 @@ function candidateAt({ candidate }: RolloutRecord, state: SettingsState): Candid
 function isOutdated({ candidate }: RolloutRecord, state: SettingsState): boolean {
   if (candidate === undefined || isSameState(state, candidate.state)) return false
   return state.revision < candidate.state.revision
+}
+
+/** Whether a state has become good, or may have been retried, since this failure. */
+function isOvertaken(record: RolloutRecord, state: SettingsState, { host, pid }: Verdict): boolean {
+  const { liftedAt, attempts = [] } = candidateAt(record, state) ?? {}
+  if (isSameState(state, record.good) || state.revision < (record.good?.revision ?? 0)) return true
+  return liftedAt !== undefined && !attempts.some((each) => each.host === host && each.pid === pid)
 }
 
 function replaced(attempts: readonly Attempt[], attempt: Attempt): Attempt[] {

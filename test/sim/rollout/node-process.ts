@@ -1,0 +1,78 @@
+import type { Clock } from '../../../src/base/time/clock.js'
+import { ProcessRef } from '../../../src/base/time/process-ref.js'
+import { Config, type ConfigOptions } from '../../../src/client/config/config.js'
+import type { ConfigHost } from '../../../src/client/config/config-host.js'
+import type { CacheStorage } from '../../../src/client/config/snapshot-cache.js'
+import { type ClientConnection, ClientContext } from '../../../src/client/context.js'
+import type { Identity } from '../../../src/client/rollout/reporter.js'
+import { textValues } from '../../../src/client/values.js'
+import type { Connection } from './connection.js'
+
+/** The file beside the cache, which outlasts a process. */
+export interface Volume {
+  note?: string
+}
+
+interface Machine {
+  readonly clock: Clock
+  readonly identity: Identity
+  readonly cache?: CacheStorage
+  readonly volume: Volume
+  warn(message: string): void
+}
+
+const anything = { '~standard': { version: 1, vendor: 'sim', validate: (value) => ({ value }) } }
+
+/** Runs the real `client.config` in a simulated process. */
+export class NodeProcess implements ConfigHost {
+  /** `process.exitCode` */
+  code = 0
+  private readonly idleListeners = new Set<(code: number) => void>()
+  private readonly exitListeners = new Set<(code: number) => void>()
+
+  constructor(private readonly machine: Machine) {}
+
+  config(calls: Connection, prefixes: string[], options: ConfigOptions, schema = anything) {
+    const { clock, cache } = this.machine
+    const connection = { calls, clock, processRef: new ProcessRef() }
+    const context = new ClientContext(connection as unknown as ClientConnection, textValues)
+    return Config.open(context, prefixes, schema, { cacheFile: cache?.path, ...options }, this)
+  }
+
+  /** Emits `beforeExit`. */
+  idle(): void {
+    for (const listener of [...this.idleListeners]) listener(this.code)
+  }
+
+  /** Emits `exit`. The caller must end the process before any time passes. */
+  exit(code: number): void {
+    for (const listener of [...this.exitListeners]) listener(code)
+  }
+
+  readonly cacheAt = () => this.machine.cache
+  readonly newIdentity = () => this.machine.identity
+  readonly warn = (message: string) => this.machine.warn(message)
+  readonly exitCode = () => this.code
+  readonly onIdle = subscriberTo(this.idleListeners)
+  readonly onExit = subscriberTo(this.exitListeners)
+
+  noteBeside() {
+    const { volume } = this.machine
+    return {
+      read: async () => volume.note,
+      create: (text: string) => {
+        volume.note ??= text
+      },
+      remove: async () => {
+        volume.note = undefined
+      },
+    }
+  }
+}
+
+function subscriberTo<Listener>(listeners: Set<Listener>) {
+  return (listener: Listener) => {
+    listeners.add(listener)
+    return () => void listeners.delete(listener)
+  }
+}
