@@ -13,5 +13,5 @@ metastore import settings.yaml --prefix shop/settings/ --typed --prune \
   --schema settings.schema.json --reason "${REASON:-deploy}"
 
 if [ "$*" != --no-wait ]; then
-  metastore instances shop/instances/ --wait --expect "${INSTANCES:-1}" --timeout 60s
+  metastore instances shop/instances/ --wait --expect "${INSTANCES:-1}" --timeout 5m
 fi

@@ -10,6 +10,7 @@ const variables = z
     HOST: z.string().default('127.0.0.1'),
     PORT: z.coerce.number().default(8080),
     CACHE_DIRECTORY: z.string().optional(),
+    MIN_READY_MS: z.coerce.number().default(10_000),
   })
   .parse(process.env)
 
@@ -22,6 +23,7 @@ await runShop(client, {
   host: variables.HOST,
   port: variables.PORT,
   cacheDirectory: variables.CACHE_DIRECTORY,
+  minReadyMs: variables.MIN_READY_MS,
   log,
   signal: shutdown.signal,
   onListening: (url) => log('listening', { url }),

@@ -16,6 +16,8 @@ export interface ShopOptions {
   port: number
   /** Keeps the last good settings and secrets, for a start during an outage. */
   cacheDirectory?: string
+  /** How long this instance must stay healthy with a change before the next ones get it. */
+  minReadyMs?: number
   log: Log
   /** Aborting shuts the service down. */
   signal: AbortSignal
@@ -24,11 +26,15 @@ export interface ShopOptions {
 
 /** Runs the service until `signal` aborts. Rejects if it cannot start, or a background task fails. */
 export async function runShop(client: Client, options: ShopOptions): Promise<void> {
-  const { environment, host, port, cacheDirectory, log } = options
+  const { environment, host, port, cacheDirectory, minReadyMs, log } = options
   const keys = keysOf(environment)
+  let url = ''
+  const ready = async (_: unknown, signal: AbortSignal) =>
+    (await fetch(`${url}/quote`, { method: 'HEAD', signal })).ok
 
   await using settings = await client.config([...keys.settings, keys.secrets], SettingsAndSecrets, {
     report: keys.instances,
+    rolling: { minReadyMs, ready },
     cacheFile: cacheDirectory && join(cacheDirectory, 'settings.cache'),
     onError: (error) => log('settings not updated', { error: String(error) }),
   })
@@ -36,7 +42,7 @@ export async function runShop(client: Client, options: ShopOptions): Promise<voi
 
   await using server = createServer(routes(settings)).listen(port, host)
   await once(server, 'listening')
-  const url = `http://${host}:${(server.address() as AddressInfo).port}`
+  url = `http://${host}:${(server.address() as AddressInfo).port}`
   options.onListening(url)
 
   // The tasks stop first, so the instance resigns and deregisters before its server closes.
