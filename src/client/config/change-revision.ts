@@ -12,6 +12,8 @@ export interface ChangeSearch {
   read(request: Partial<RangeRequest>): Promise<{ readonly count: number }>
   /** Also searches if the last put is compacted, which takes a read per bit of the revision. */
   readonly isThorough: boolean
+  /** An earlier state, which reveals keys that were added and deleted since the last put that remains. */
+  readonly earlier?: SettingsState | undefined
 }
 
 /** The revision by which messages name a snapshot. */
@@ -24,13 +26,24 @@ export function lastPutOf({ revision, marks }: SettingsState): number {
   return Math.max(...marks.map(({ modRevision }) => modRevision)) || revision
 }
 
+/** Whether keys of an earlier state have been deleted after the given revision. */
+export function hasShrunkSince(
+  revision: number,
+  state: SettingsState,
+  earlier: SettingsState | undefined,
+): boolean {
+  if (earlier === undefined || earlier.revision < revision) return false
+  const hasFewerKeys = state.marks.some(({ keys }, at) => keys < (earlier.marks[at]?.keys ?? 0))
+  return hasFewerKeys && earlier.revision < state.revision
+}
+
 /**
  * A deletion leaves no revision in the keys, so this counts them in the history. From the last put
  * on, the contents are the same wherever the count is. Returns undefined if that cannot be read.
  */
 export async function findChangeRevision(
   state: SettingsState,
-  { ranges, read, isThorough }: ChangeSearch,
+  { ranges, read, isThorough, earlier }: ChangeSearch,
 ): Promise<number | undefined> {
   const compareAt = async (revision: number): Promise<'same' | 'other' | 'compacted'> => {
     try {
@@ -45,8 +58,11 @@ export async function findChangeRevision(
   }
   let [before, since] = [lastPutOf(state), state.revision]
   if (before >= since) return state.marks.some(({ keys }) => keys > 0) ? since : undefined
+  // If the deletion is certain, the revision of the read is closer to it than that of the last put.
+  const bound = hasShrunkSince(before, state, earlier) ? state.revision : undefined
+  if (earlier && bound) before = earlier.revision
   try {
-    let found = await compareAt(before)
+    let found = bound ? 'other' : await compareAt(before)
     if (found === 'same') return before
     if (found === 'compacted' && !isThorough) return undefined
     while (since - before > 1) {
@@ -55,9 +71,9 @@ export async function findChangeRevision(
       if (result === 'same') since = middle
       else [before, found] = [middle, result]
     }
-    return found === 'other' ? since : undefined
+    return found === 'other' ? since : bound
   } catch {
     // Only messages depend on the result.
-    return undefined
+    return bound
   }
 }

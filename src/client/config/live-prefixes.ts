@@ -260,6 +260,7 @@ export class LivePrefixes {
         ranges,
         read: (request) => calls.range(request, { signal: source }),
         isThorough: known !== undefined && hasDeletions(known, snapshot),
+        earlier: known && stateOf(known),
       })
     let delivered = 0
     const deliver = async (snapshot: PrefixSnapshot): Promise<void> => {

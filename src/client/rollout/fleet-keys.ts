@@ -277,7 +277,7 @@ export class FleetKeys {
     reading: Reading,
     signal: CancelSignal,
   ): Promise<PrefixSnapshot | undefined> {
-    const { calls, prefixes } = this.#options
+    const { calls } = this.#options
     const isKept = (revision: number): Promise<boolean> =>
       calls.range({ key: this.#key(recordName), countOnly: true, revision }, { signal }).then(
         () => true,
@@ -292,12 +292,22 @@ export class FleetKeys {
     }
     const snapshot = await this.#snapshotAt({ ...state, revision: kept }, signal)
     if (snapshot === undefined) return undefined
-    const changedAt = await findChangeRevision(state, {
+    return { ...snapshot, revision: state.revision, changedAt: await this.date(state, signal) }
+  }
+
+  /** See {@link findChangeRevision}. */
+  date(
+    state: SettingsState,
+    signal: CancelSignal,
+    earlier?: SettingsState,
+  ): Promise<number | undefined> {
+    const { calls, prefixes } = this.#options
+    return findChangeRevision(state, {
       ranges: prefixes.map((prefix) => rangeOf(prefix)),
       read: (request) => calls.range(request, { signal }),
       isThorough: false,
+      earlier,
     })
-    return { ...snapshot, revision: state.revision, changedAt }
   }
 
   /** Returns undefined if the revision is compacted, or has other marks, as in another history. */

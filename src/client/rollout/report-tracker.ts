@@ -169,7 +169,8 @@ export class ReportTracker {
     if (baseline === undefined && blamed.length === 0) {
       return { key: named, revision: undefined }
     }
-    const revisionOf = (key: ByteString) => this.#changedAt.get(key) ?? snapshot.revision
+    const revisionOf = (key: ByteString) =>
+      this.#changedAt.get(key) ?? snapshot.changedAt ?? snapshot.revision
     const last = this.#rejected?.cause ?? this.#failureCause
     const remains = (key: ByteString) =>
       last?.key === undefined

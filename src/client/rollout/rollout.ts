@@ -13,7 +13,7 @@ import {
   Retries,
   Session,
 } from '../concurrency/index.js'
-import { lastPutOf } from '../config/change-revision.js'
+import { changeRevisionOf, hasShrunkSince, lastPutOf } from '../config/change-revision.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import {
   type ChangeReading,
@@ -152,6 +152,9 @@ export class Rollout {
         const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
         const rankOf = ({ revision }: PrefixSnapshot) => (revision < failedAt ? revision : 0)
         snapshots.sort((a, b) => rankOf(b) - rankOf(a))
+        const earlier = snapshots[0] && stateOf(snapshots[0])
+        if (stored && hasShrunkSince(changeRevisionOf(stored), stateOf(stored), earlier))
+          stored.changedAt = await this.#keys.date(stateOf(stored), signal, earlier)
         const settled = [find(record.good), cached.at(-1)]
         const isGood = about !== undefined && isSameState(about.state, record.good)
         const good = isGood ? stored : snapshots.find((each) => settled.includes(each))
