@@ -16,6 +16,8 @@ export type Probe<Values> = (values: Values, signal: AbortSignal) => Promise<voi
 export interface ProbeError extends Error {
   /** What the probe printed, which may quote a value. */
   readonly output?: string
+  /** Set if the probe is a command that has exited. */
+  readonly exitCode?: number | undefined
 }
 
 /** Resolves once the program is ready or `signal` aborts. It keeps waiting after `onOverdue`. */
@@ -34,6 +36,8 @@ export interface ReadinessOptions<Values> {
   readonly minReadyMs?: number | undefined
   readonly timeoutMs: number | undefined
   readonly report: (message: string) => void
+  /** Hears why the first probe of a start has failed, unless `report` does. */
+  readonly onFirstFailure?: ((reason: string) => void) | undefined
 }
 
 /** The longest that a healthy program takes to become ready. */
@@ -55,6 +59,7 @@ export function readinessOf<Values>(options: ReadinessOptions<Values>): Readines
     let problem = `${options.probeName ?? '--ready'} did not succeed within ${timeoutMs / 1000} s`
     let hasTimedOut = false
     let isOverdue = false
+    let hasFailed = false
     let lapses = 0
     /** Set while a lapse is within the limits. */
     let grace: Timer | undefined
@@ -65,7 +70,7 @@ export function readinessOf<Values>(options: ReadinessOptions<Values>): Readines
       if (!hasTimedOut || isOverdue || readySinceMs !== undefined || grace || signal.aborted) return
       isOverdue = true
       // The output may quote a value, so it goes only to the log.
-      if (last !== undefined) report([last.message, last.output].filter(Boolean).join(': '))
+      if (last !== undefined) report(describeFailure(last))
       onOverdue(problem)
     }
     const endGrace = (): void => {
@@ -99,8 +104,15 @@ export function readinessOf<Values>(options: ReadinessOptions<Values>): Readines
       }
       readySinceMs = undefined
       checkOverdue()
+      if (!hasFailed && !isOverdue && !signal.aborted)
+        options.onFirstFailure?.(describeFailure(last))
+      hasFailed = true
     }
     endGrace()
     timer.cancel()
   }
+}
+
+function describeFailure({ message, output }: ProbeError): string {
+  return [message, output].filter(Boolean).join(': ')
 }

@@ -6,7 +6,7 @@ import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import { Membership } from '../../../client/rollout/membership.js'
-import { type Probe, readinessOf } from '../../../client/rollout/readiness.js'
+import { type Probe, type Readiness, readinessOf } from '../../../client/rollout/readiness.js'
 import type { Objection } from '../../../client/rollout/report-tracker.js'
 import { type Identity, objectionOf } from '../../../client/rollout/reporter.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
@@ -31,6 +31,7 @@ import {
   layersOf,
   VariableError,
 } from './environment.js'
+import { ProbeCommand } from './probe-command.js'
 import { SchemaError } from './settings-schema.js'
 import {
   changedNames,
@@ -105,6 +106,9 @@ export class Instance {
     const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, warn)
     let live: LivePrefixes | undefined
     const reporter = reporterOf(under, calls, { prefixes }, stderr, { clock, identity })
+    const workedBefore = (): Environment | undefined =>
+      member ? member.rolling.alternatives[0] : live?.kept[0] && fallbackOf(live.kept[0])
+    const command = probe && new ProbeCommand(probe, workedBefore)
     const member: Membership<Environment> | undefined =
       onChange === 'rolling' && under !== undefined
         ? new Membership<Environment>({
@@ -115,7 +119,7 @@ export class Instance {
             prefixes,
             reporter,
             report,
-            probe,
+            probe: command?.probe,
             timeoutMs: readyTimeoutMs,
             minReadyMs,
             live: () => live,
@@ -140,15 +144,8 @@ export class Instance {
       killsAfterStop: killTimeoutMs !== undefined,
       report,
       rolling,
-      readiness: needsVerdict
-        ? readinessOf({
-            probe: rolling?.probe ?? probe,
-            timeoutMs: readyTimeoutMs,
-            minReadyMs,
-            clock,
-            report,
-          })
-        : undefined,
+      readiness: needsVerdict ? this.#readinessOf((rolling ?? command)?.probe, report) : undefined,
+      isProbeMissing: () => command?.isMissing === true,
       spawn,
       onRestart: () => reporter?.stop(),
       onApplied: (environment) => {
@@ -207,6 +204,16 @@ export class Instance {
     } finally {
       await Promise.all([member?.close(), live?.close(), reporter?.close()])
     }
+  }
+
+  #readinessOf(
+    probe: Probe<Environment> | undefined,
+    report: (message: string) => void,
+  ): Readiness<Environment> {
+    const { readyTimeoutMs: timeoutMs, minReadyMs } = this.#settings
+    const { clock } = this.#host
+    const onFirstFailure = (reason: string) => report(`not ready yet: ${reason}`)
+    return readinessOf({ clock, probe, timeoutMs, minReadyMs, report, onFirstFailure })
   }
 }
 

@@ -40,6 +40,8 @@ export interface SupervisorOptions {
   readonly report: (message: string) => void
   /** Without it, a program is ready as soon as it has been started or signaled. */
   readonly readiness?: Readiness<Environment> | undefined
+  /** Whether the probe cannot be run at all, so that a start says nothing about its values. */
+  readonly isProbeMissing?: () => boolean
   /** Present exactly if `onChange` is `rolling`. */
   readonly rolling?: Rolling<Environment> | undefined
   /** The program is ready with the variables of this offer, or has completed with them. */
@@ -51,6 +53,9 @@ export interface SupervisorOptions {
 }
 
 export const stopRequests: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT']
+
+const missingProbeProblem =
+  '--ready: the command was not found or is not executable; correct the command line'
 
 /** Runs one instance of a program at a time, and applies changes of its configuration. */
 export class Supervisor {
@@ -69,6 +74,8 @@ export class Supervisor {
   readonly #requestedCodes = new Set<number>()
   /** Set until the program is ready. */
   #trial: AbortController | undefined
+  /** The probe was still missing when the trial timed out. */
+  #isUnprobed = false
   /** In a rollout, what to start once the program has exited. */
   #next: Environment | undefined
   /** Set while waiting for a turn. */
@@ -94,6 +101,7 @@ export class Supervisor {
     for (;;) {
       this.#applied = this.#next ?? this.#wanted
       this.#next = undefined
+      this.#isUnprobed = false
       this.#program = this.#options.spawn(this.#applied)
       rolling?.started()
       if (this.#program.hasStarted) this.#startTrial(this.#program)
@@ -130,6 +138,7 @@ export class Supervisor {
   receive(signal: NodeJS.Signals): void {
     if (stopRequests.includes(signal)) {
       this.#stoppedBy = signal
+      if (this.#options.isProbeMissing?.()) this.#options.rolling?.abandon()
       this.#options.rolling?.stop()
       this.#leaveQueue()
     }
@@ -200,7 +209,8 @@ export class Supervisor {
     const { signal } = this.#trial
     const onOverdue = (reason: string): void => {
       if (this.#stoppedBy !== undefined) return
-      if (rolling) rolling.overdue(reason)
+      if (this.#options.isProbeMissing?.()) this.#blameProbe()
+      else if (rolling) rolling.overdue(reason)
       else this.#fail(reason)
     }
     void readiness(tried, signal, onOverdue).then(() => {
@@ -213,6 +223,16 @@ export class Supervisor {
       if (wasSignaled) this.#startTrial(program)
       else if (this.#wanted !== this.#applied) this.apply()
     })
+  }
+
+  #blameProbe(): void {
+    const { rolling, report } = this.#options
+    report(missingProbeProblem)
+    this.#isUnprobed = true
+    if (rolling === undefined) return
+    // An instance that can never be ready would hold up its fleet.
+    rolling.abandon()
+    this.replace(undefined)
   }
 
   /** Handles an exit that this supervisor did not cause. */
@@ -229,6 +249,7 @@ export class Supervisor {
   }
 
   #pass(environment: Environment): void {
+    this.#isUnprobed = false
     if (this.#options.rolling?.ready(environment) === false) return
     this.#options.onApplied?.(environment)
   }
@@ -236,7 +257,7 @@ export class Supervisor {
   #fail(reason: string): void {
     const { rolling, onFailed } = this.#options
     if (rolling) this.#next = rolling.failed(reason)
-    else onFailed?.(this.#applied, reason)
+    else if (!this.#isUnprobed) onFailed?.(this.#applied, reason)
   }
 
   #endTrial(): void {

@@ -21,10 +21,12 @@ export interface HookOptions {
 /** A command that ran and failed, with the end of what it printed. */
 export class HookError extends Error {
   readonly output: string
+  readonly exitCode: number | undefined
 
-  constructor(message: string, output: string) {
+  constructor(message: string, output: string, exitCode?: number) {
     super(message)
     this.output = output
+    this.exitCode = exitCode
   }
 }
 
@@ -75,7 +77,8 @@ export async function runHook(
   if (problem !== undefined) await pause(clock, outputWaitMs, closed.signal)
   child.stdout?.destroy()
   child.stderr?.destroy()
-  if (problem !== undefined) throw new HookError(`--${name} ${problem}`, output.trimEnd())
+  if (problem === undefined) return
+  throw new HookError(`--${name} ${problem}`, output.trimEnd(), child.exitCode ?? undefined)
 }
 
 function killGroup(child: ChildProcess): void {
