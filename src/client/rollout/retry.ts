@@ -8,18 +8,21 @@ import type { InstancesStore } from './follow-instances.js'
 import { reportFolderOf } from './state/fleets.js'
 import { rolloutsFolder } from './state/rollout-keys.js'
 import { retried } from './state/rollout-machine.js'
-import { encodeRecord, parseRecord } from './state/rollout-record.js'
+import { encodeRecord, parseRecord, type RolloutRecord } from './state/rollout-record.js'
 
 /** How often a record is written, while instances keep changing it. */
 const maxAttempts = 10
 
-/** Lifts the rejections in the rollout records under a prefix, and returns their revisions. */
-export async function liftRejections(store: InstancesStore, prefix: string): Promise<number[]> {
-  const lifted: number[] = []
+/** Lifts the rejections in the rollout records under a prefix, and returns those records. */
+export async function liftRejections(
+  store: InstancesStore,
+  prefix: string,
+): Promise<RolloutRecord[]> {
+  const lifted: RolloutRecord[] = []
   for await (const { kvs, revision } of readPages((each) => store.range(each), rangeOf(prefix))) {
     for (const entry of kvs.filter(({ key }) => isRecordKey(key.toString()))) {
-      const rejectedAt = await lift(store, entry, revision)
-      if (rejectedAt !== undefined) lifted.push(rejectedAt)
+      const record = await lift(store, entry, revision)
+      if (record !== undefined) lifted.push(record)
     }
   }
   return lifted
@@ -29,7 +32,7 @@ async function lift(
   store: InstancesStore,
   first: KeyValue,
   readAt: number,
-): Promise<number | undefined> {
+): Promise<RolloutRecord | undefined> {
   const { key } = first
   let entry: KeyValue | undefined = first
   let revision = readAt
@@ -48,7 +51,7 @@ async function lift(
         failure: [rangeOp({ key })],
       })
       .catch((error: unknown) => explainDenial(error, key.toString()))
-    if (succeeded) return record.candidate?.state.revision
+    if (succeeded) return record
     entry = responses[0]?.responseRange?.kvs[0]
     revision = header?.revision ?? revision
   }

@@ -25,6 +25,15 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       test: 'status says how to start a server',
       reason: 'It expects advice in an error text, which is harmful while a cluster is down.',
     },
+    ...[
+      'the wait follows the settings and the instances',
+      'only the rejection of the stored settings fails the wait',
+      'no instances is no success',
+    ].map((test) => ({
+      file: 'cli/commands/instances/instances-command.slow.test.ts',
+      test,
+      reason: 'It compares all of standard error, where the wait now also shows its progress.',
+    })),
     {
       file: 'cli/commands/run/supervisor.test.ts',
       test: 'a rolling change from 1 to 2: admit, ready, exit 0, ready',

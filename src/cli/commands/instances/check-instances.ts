@@ -9,9 +9,11 @@ import type { Fleet } from '../../../client/rollout/state/fleets.js'
 import { rejectionsOf, withRewritesChecked } from '../../../client/rollout/state/rejections.js'
 import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
 import { counted } from '../../output/printing.js'
+import { changeNotesOf } from './change-notes.js'
 import { type Finding, findUndo, pastOf } from './find-undo.js'
 import { jsonOf, linesOf, namesOf, warningsOf } from './instances-output.js'
 import { undoRejected } from './undo-on-reject.js'
+import { progressOf } from './wait-progress.js'
 
 /** Each takes several reads. */
 const maxUndos = 20
@@ -31,6 +33,8 @@ export interface Wait {
   /** The fewest instances that must be current. */
   readonly expected: number
   readonly undoOnReject?: boolean | undefined
+  /** Receives what the wait is waiting for, which may not have changed. */
+  readonly onProgress?: ((text: string) => void) | undefined
 }
 
 export interface InstancesResult {
@@ -55,7 +59,8 @@ export async function checkInstances(
   clock: Clock,
   { prefix, wait, retry, endpoints }: InstancesRequest,
 ): Promise<InstancesResult> {
-  const lifted = retry ? await liftRejections(store, prefix) : undefined
+  const records = retry ? await liftRejections(store, prefix) : undefined
+  const lifted = records?.flatMap(({ candidate }) => candidate?.state.revision ?? [])
   const { survey: last, disappeared, outage } = await observe(store, clock, prefix, wait)
   const survey = outage ? last : await withRewritesChecked(last, pastOf(store))
   const findings: Finding[] = []
@@ -66,7 +71,9 @@ export async function checkInstances(
   const undone = wait?.undoOnReject ? await undoRejected(store, findings) : undefined
   const failure = wait && failureOf(survey, wait)
   const listing = { survey, findings, disappeared, lifted, undone: undone?.revisions, endpoints }
-  const problems = [...warningsOf(listing, prefix), outage, ...(undone?.problems ?? []), failure]
+  const notes = outage ? [] : await changeNotesOf(store, findings.slice(0, maxUndos), records ?? [])
+  const warnings = [...warningsOf(listing, prefix), outage]
+  const problems = [...notes, ...warnings, ...(undone?.problems ?? []), failure]
   return {
     lines: linesOf(listing),
     json: jsonOf(listing),
@@ -90,6 +97,7 @@ async function observe(
   let outage: string | undefined
   const onOutage = (error: unknown): void => {
     outage = messageOf(error)
+    wait?.onProgress?.(`waiting: cannot read the reports: ${outage}`)
   }
   try {
     await followInstances({
@@ -103,7 +111,9 @@ async function observe(
         for (const { key } of survey.instances) missing.delete(key)
         last = survey
         outage = undefined
-        return !isWaiting || isDecided(survey, wait)
+        if (!isWaiting || isDecided(survey, wait)) return true
+        wait.onProgress?.(progressOf(survey, prefix, wait.expected))
+        return false
       },
     })
   } finally {

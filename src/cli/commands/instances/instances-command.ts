@@ -8,6 +8,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../shared/client-flags.js'
 import { checkInstances, type Wait } from './check-instances.js'
+import { WaitProgress } from './wait-progress.js'
 
 const defaultTimeoutMs = 60_000
 
@@ -17,14 +18,17 @@ export function runInstances(
   process: CommandProcess,
 ): Promise<number> {
   const { flags, operands } = command
+  const progress = new WaitProgress(process, systemClock)
+  const wait = waitOf(flags)
   const request = {
     prefix: folderOf(operands[0] ?? ''),
-    wait: waitOf(flags),
+    wait: wait && { ...wait, onProgress: (text: string) => progress.show(text) },
     retry: flags.retry,
     endpoints: flags.endpoints[0],
   }
   return withStore(command, process, async (store) => {
-    const { lines, json, problems, exitCode } = await checkInstances(store, systemClock, request)
+    const checking = checkInstances(store, systemClock, request)
+    const { lines, json, problems, exitCode } = await checking.finally(() => progress.close())
     await printResult(lines, json, command, process)
     for (const problem of problems) printProblem(process.stderr, problem)
     return exitCode

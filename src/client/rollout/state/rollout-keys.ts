@@ -15,5 +15,10 @@ export function isRolloutKey(key: string): boolean {
   return /\.rollout\/[\da-f]{16}\//.test(key)
 }
 
+/** With such a key, an instance says that its probes fail with the last good values. */
+export function isDownKey(key: string): boolean {
+  return /\.rollout\/[\da-f]{16}\/down\//.test(key)
+}
+
 /** The key of a fleet's record, in its {@link rolloutFolder}. */
 export const recordName = 'record'

@@ -11,7 +11,7 @@ import {
   parseReport,
 } from './instance-report.js'
 import { type Instance, isSameMark, judgeInstance, type StoredPrefix } from './instance-state.js'
-import { isRolloutKey } from './rollout-keys.js'
+import { isDownKey, isRolloutKey } from './rollout-keys.js'
 import { type ParsedRecord, parseRecord } from './rollout-record.js'
 
 export type { Instance }
@@ -37,6 +37,7 @@ export interface InstanceSurvey {
   /** Those that have a rollout record. */
   readonly fleets: readonly Fleet[]
   readonly skipped: Reports['skipped']
+  readonly down: Reports['down']
 }
 
 /** A prefix that an instance follows, or with `exact` one key. */
@@ -51,6 +52,8 @@ export interface Reports {
   readonly found: readonly { key: string; report: InstanceReport; writtenAt: number }[]
   readonly records: readonly StoredRecord[]
   readonly skipped: readonly { key: string; problem: string }[]
+  /** How many instances fail their probes with the last good values. */
+  readonly down: number
 }
 
 /** Snapshots share the entries of unchanged keys. */
@@ -60,8 +63,10 @@ export function readReports(entries: readonly ReportEntry[]): Reports {
   const found: Reports['found'][number][] = []
   const skipped: Reports['skipped'][number][] = []
   const records: StoredRecord[] = []
+  let down = 0
   for (const entry of entries) {
     const key = entry.key.toString()
+    if (entry.isLeased && isDownKey(key)) down++
     if (isRolloutKey(key) && !isRecordKey(key)) continue
     const parsed = parsedEntries.get(entry) ?? parseEntry(entry)
     parsedEntries.set(entry, parsed)
@@ -71,7 +76,13 @@ export function readReports(entries: readonly ReportEntry[]): Reports {
   }
   const rejected = records.map(({ record }) => record).filter(({ candidate }) => candidate?.verdict)
   const scopes = [...found.map(({ report }) => report), ...rejected].flatMap(scopesOf)
-  return { found, records, skipped, scopes: new Map(scopes.map((scope) => [idOf(scope), scope])) }
+  return {
+    found,
+    records,
+    skipped,
+    down,
+    scopes: new Map(scopes.map((scope) => [idOf(scope), scope])),
+  }
 }
 
 /** @throws if there are too many to follow */
@@ -116,7 +127,7 @@ export class Surveyor {
   /** `settings` has the keys of each scope that may be read, by ID. */
   survey(
     revision: number,
-    { found, records, skipped }: Reports,
+    { found, records, skipped, down }: Reports,
     settings: ReadonlyMap<string, readonly SettingEntry[]>,
   ): InstanceSurvey {
     const observed = new Map<string, Observed>()
@@ -144,7 +155,7 @@ export class Surveyor {
       members: instances.filter((instance) => isMember(instance, each)),
       standing: standingOf(each, instances, storedOf(each.record)),
     }))
-    return { revision, instances, fleets, skipped }
+    return { revision, instances, fleets, skipped, down }
   }
 }
 

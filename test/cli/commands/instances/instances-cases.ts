@@ -6,6 +6,8 @@ import { connect } from '../../../../src/client.js'
 import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
 
+const progressLine = /^metastore: waiting: (.*)\n/gm
+
 /** Empties the server, and plays instances whose every report the test decides. */
 export async function openFleet(endpoint: string) {
   const client = connect(endpoint)
@@ -44,12 +46,17 @@ export async function openFleet(endpoint: string) {
     states: async () =>
       JSON.parse((await run('instances live --json')).out).instances.map(({ state }) => state),
 
-    /** `seen` resolves once the command has judged all writes so far. */
+    /** `seen` resolves once the command has judged all writes so far. `err` lacks the `progress`. */
     async wait(flags = '') {
       const spy = vi.spyOn(Surveyor.prototype, 'survey')
       const timers = vi.spyOn(systemClock, 'schedule')
       onTestFinished(() => void vi.restoreAllMocks())
-      const result = run(`instances live/ --wait --timeout 7m ${flags}`.trim())
+      const printed = run(`instances live/ --wait --timeout 7m ${flags}`.trim())
+      const result = printed.then((each) => ({
+        ...each,
+        err: each.err.replace(progressLine, ''),
+        progress: [...each.err.matchAll(progressLine)].map(([, text]) => text),
+      }))
       const timeOut = () => timers.mock.calls.findLast(([delayMs]) => delayMs === 420_000)?.[1]()
       const seen = async () => {
         const { revision } = await read()

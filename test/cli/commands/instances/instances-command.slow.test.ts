@@ -354,3 +354,36 @@ test('a rejection of settings that other instances run with gets a warning', asy
   await report('b', { rejected: { ...(await read()), reason: 'not ready' } })
   expect((await run('instances live/')).err).toContain('"b" (pid 7) rejects; check its log')
 })
+
+test('the wait says what it is waiting for, on standard error only', async () => {
+  const { client, lease, read, report, wait } = await openFleet(endpoint)
+  const old = await read()
+  await client.put('app/x', '1')
+  const running = await read()
+  const down = 'live/.rollout/0123456789abcdef/down/1'
+  const { result, seen } = await wait('--expect 2 --json')
+  for (const step of [
+    () => report('a', { running: old }),
+    () => report('b', {}),
+    () => client.put(down, ''),
+    () => client.put(down, '', { lease }),
+    () => client.delete(down),
+    () => report('b', { running }),
+  ]) {
+    await step()
+    await seen()
+  }
+  await report('a', { running })
+  const { code, out, err, progress } = await result
+  const both = '0 of 2 instances current; not ready: "b" (pid 7); behind: "a" (pid 7)'
+  expect(progress).toEqual([
+    'no instance reports under "live/"',
+    '0 of 2 instances current; 1 not reporting; behind: "a" (pid 7)',
+    both,
+    `probes fail with the last good values too; ${both}`,
+    both,
+    '1 of 2 instances current; behind: "a" (pid 7)',
+  ])
+  expect([code, err]).toEqual([0, ''])
+  expect(Object.keys(JSON.parse(out))).toEqual(['revision', 'instances', 'disappeared', 'skipped'])
+})

@@ -41,7 +41,7 @@ async function play(onChange, steps: string): Promise<string> {
           identity: {},
           rollout,
           report() {},
-          sourceOf: (environment) => environment,
+          sourceOf: (environment) => Object.assign(environment, { changedAt: 1 }),
           keep() {},
           onHealth() {},
           replace: (next) => supervisor.replace(next),
