@@ -25,10 +25,20 @@ export interface Identity {
   readonly pid: number
   /** Random. Containers can share a host name and a process ID, and one process can have several reports. */
   readonly nonce: string
+  /** Whether a process of this host is still there. Without it, none is. */
+  readonly isRunning?: ((pid: number) => boolean) | undefined
 }
 
 export function newIdentity(): Identity {
-  return { host: hostname(), pid: process.pid, nonce: randomBytes(4).toString('hex') }
+  return { host: hostname(), pid: process.pid, nonce: randomBytes(4).toString('hex'), isRunning }
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0)
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM'
+  }
 }
 
 export interface ReporterOptions {

@@ -16,15 +16,16 @@ export interface RetreatOptions {
   onAnswered(): void
 }
 
-/** A return to the last good values without a verdict, to see whether their probes fail too. */
+/** A return to the last good values without a verdict, to see whether their probes fail too. It holds the turns. */
 export class Retreat {
   readonly #options: RetreatOptions
   readonly #ended = new CancelSource()
+  readonly #answered = new CancelSource()
   #timer: Timer | undefined
-  #isOpen = true
 
   constructor(options: RetreatOptions) {
     this.#options = options
+    options.rollout.mark('turns', this.#answered)
   }
 
   /** @param usualMs how long these values took to pass a probe before */
@@ -48,9 +49,13 @@ export class Retreat {
     this.#options.rollout.endRetreat()
   }
 
+  get #isOpen(): boolean {
+    return !this.#answered.aborted
+  }
+
   #answer(): void {
     if (this.#isOpen) this.#options.onAnswered()
-    this.#isOpen = false
+    this.#answered.abort(undefined)
     this.#timer?.cancel()
   }
 }

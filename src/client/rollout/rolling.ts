@@ -1,7 +1,7 @@
-import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Clock } from '../../base/time/clock.js'
 import { changeRevisionOf } from '../config/change-revision.js'
-import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
+import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { Checkup } from './checkup.js'
 import { FallbackList, type FallbackOptions } from './fallback-list.js'
 import type { Probe } from './readiness.js'
@@ -9,15 +9,15 @@ import type { Identity } from './reporter.js'
 import { Retreat } from './retreat.js'
 import type { Turn } from './rollout.js'
 import { stateOf } from './state/instance-report.js'
-import type { Attempt, Candidate, Verdict } from './state/rollout-record.js'
+import type { Attempt, Candidate } from './state/rollout-record.js'
+import { TurnWaiter, type WaiterOptions } from './turn-waiter.js'
 
 /** By how much a start may be slower than the last one before it looks stuck. */
 const slackMs = 1000
 
-export interface RollingOptions<Values> extends FallbackOptions<Values> {
+export interface RollingOptions<Values> extends FallbackOptions<Values>, WaiterOptions<Values> {
   readonly clock: Clock
   readonly identity: Identity
-  readonly report: (message: string) => void
   readonly probe: Probe<Values> | undefined
   /** See `patienceOf`. */
   readonly patienceMs: number
@@ -27,11 +27,6 @@ export interface RollingOptions<Values> extends FallbackOptions<Values> {
   onStalled(): void
   /** The program has exited or become unhealthy after it was ready, or is healthy again. */
   onHealth(healthy: PrefixSnapshot | undefined): void
-  /** The instance rejects the snapshot, and compares it with `good` to find the cause. */
-  onRejected(snapshot: PrefixSnapshot, reason: string, good: PrefixSnapshot | undefined): void
-  onLifted(): void
-  /** Receives the reason why the fleet rejects a wanted change, and undefined if it does not. */
-  onVerdict?(snapshot: PrefixSnapshot, reason: string | undefined): void
 }
 
 /** One start of the program. */
@@ -56,6 +51,7 @@ interface Run<Values> {
 export class Rolling<Values extends object> {
   readonly #options: RollingOptions<Values>
   readonly #fallbacks: FallbackList<Values>
+  readonly #waiter: TurnWaiter<Values>
   /** The stored values that a start has passed over, which a new program version may need. */
   #skipped: { readonly values: Values; readonly isRejected: boolean } | undefined
   #run: Run<Values> = { values: {} as Values, isTrial: false, isRetrial: false }
@@ -63,8 +59,6 @@ export class Rolling<Values extends object> {
   #hasTakenTurn = false
   /** The record says that the last good values fail on this host. */
   #isStranded = false
-  /** Set while a rejection keeps the instance out of the queue. */
-  #held: { readonly change: Values; readonly wake: () => void } | undefined
   #retreat: Retreat | undefined
   /** How long the program last took to pass its first probe with these values. */
   readonly #startTimes = new WeakMap<Values, number>()
@@ -75,6 +69,7 @@ export class Rolling<Values extends object> {
   constructor(options: RollingOptions<Values>) {
     this.#options = options
     this.#fallbacks = new FallbackList(options)
+    this.#waiter = new TurnWaiter(options)
     this.probe =
       options.probe &&
       (async (_values, signal) => {
@@ -106,9 +101,13 @@ export class Rolling<Values extends object> {
     const known = await rollout.fallbacks(stored, cached, signal)
     await this.#fallbacks.adopt(known)
     const [fallback] = this.#otherThan(offered)
-    const { defers, verdict, turn } = await rollout.start(stored, fallback !== undefined, signal)
+    const isCached = cached.some((each) => hasSameContents(each, stored))
+    const has = { hasFallback: fallback !== undefined, isCached }
+    const { defers, wasKilled, verdict, turn } = await rollout.start(stored, has, signal)
     this.#turn = turn
-    const why = verdict ? `are rejected (${verdict.reason})` : 'are being tried on another instance'
+    let why = 'are being tried on another instance'
+    if (verdict) why = `are rejected (${verdict.reason})`
+    else if (wasKilled) why = 'were in their first minute when this instance was killed'
     if (defers && fallback) {
       report(
         `starting with revision ${changeRevisionOf(sourceOf(fallback))}: the stored values ${why}`,
@@ -134,46 +133,28 @@ export class Rolling<Values extends object> {
     signal: CancelSignal,
     onTurn: (change: Values) => void,
   ): Promise<void> {
-    const { rollout, sourceOf } = this.#options
     const { checkup, readyAfterMs } = this.#run
     if (readyAfterMs === undefined) this.#giveUpTurn()
     signal.addEventListener('abort', () => checkup?.setQueued(false))
-    const asked = new WeakMap<PrefixSnapshot, Values>()
-    const ask = (): PrefixSnapshot => {
-      asked.set(sourceOf(wanted()), wanted())
-      return sourceOf(wanted())
+    const onRejected = (isRejected: boolean): void => {
+      checkup?.setQueued(!isRejected)
+      // The stored values now come in a turn, which records the attempt.
+      if (!isRejected) this.#skipped = undefined
     }
-    while (!signal.aborted) {
-      const waiting = new CancelSource()
-      const wake = (): void => waiting.abort(undefined)
-      const onVerdict = (verdict: Verdict | undefined): void => {
-        checkup?.setQueued(verdict === undefined)
-        this.#hold(wanted(), verdict, wake)
-      }
-      signal.addEventListener('abort', wake)
-      const running = sourceOf(this.#run.values)
-      const admission = await rollout.take({ wanted: ask, running, onVerdict }, waiting)
-      signal.removeEventListener('abort', wake)
-      if (this.#held?.wake === wake) this.#held = undefined
-      if (admission === undefined) continue
-      const { change, turn } = admission
-      if (signal.aborted) {
-        rollout.note(change, { type: 'withdrawn', id: turn.attempt.id })
-        return turn.end()
-      }
+    const onAdmitted = (values: Values, turn: Turn): void => {
       this.#endRetreat()
       this.#turn = turn
       this.#hasTakenTurn = true
       this.#skipped = undefined
-      const values = asked.get(change) as Values
-      this.#replaceRun({ values, isTrial: true, isRetrial: false })
-      return onTurn(values)
+      onTurn(this.#replaceRun({ values, isTrial: true, isRetrial: false }))
     }
+    const running = (): Values => this.#run.values
+    await this.#waiter.wait({ wanted, running, onRejected, onAdmitted }, signal)
   }
 
   /** Another change may be wanted than when the wait for a turn began. */
   reconsider(wanted: Values): void {
-    if (this.#held?.change !== wanted) this.#held?.wake()
+    this.#waiter.reconsider(wanted)
   }
 
   /** Whether a start that an outage has stalled should yield to this change, which may end it. */
@@ -252,7 +233,8 @@ export class Rolling<Values extends object> {
     const run = this.#run
     const hasCrashed = run.readyAfterMs !== undefined
     const fallback = this.#leave(run)
-    if (run.isTrial || (hasCrashed && fallback)) this.#reject(run, reason, fallback)
+    if (run.isTrial || (hasCrashed && (fallback || this.#fallbacks.hasLost)))
+      this.#reject(run, reason, fallback)
     else report(`the last good environment fails too: ${reason}`)
     this.#retreat?.fail()
     const skipped = this.#skipped
@@ -459,24 +441,6 @@ export class Rolling<Values extends object> {
     run.hasEnded = true
     run.checkup?.close()
     this.#withdraw(run)
-  }
-
-  #hold(change: Values, verdict: Verdict | undefined, wake: () => void): void {
-    const { sourceOf, report, onRejected, onLifted } = this.#options
-    const wasHeld = this.#held?.change === change
-    this.#held = verdict && { change, wake }
-    this.#options.onVerdict?.(sourceOf(change), verdict?.reason)
-    if (verdict === undefined) {
-      // The stored values now come in a turn, which records the attempt.
-      this.#skipped = undefined
-      onLifted()
-    }
-    if (verdict === undefined || wasHeld) return
-    report(`keeping the current environment: the change is rejected (${verdict.reason})`)
-    // The instances of those attempts are gone, and have left no report of it.
-    if (verdict.kind === 'unfinished') {
-      onRejected(sourceOf(change), verdict.reason, sourceOf(this.#run.values))
-    }
   }
 
   #settle(): void {

@@ -34,6 +34,7 @@ import {
   isSameState,
   mayFollow,
   needsAttempt,
+  openAttempts,
   type RolloutEvent,
   recordedState,
   stateOnTrial,
@@ -100,6 +101,8 @@ export interface Fallbacks {
 export interface StartDecision {
   /** Whether to start with a fallback. */
   readonly defers: boolean
+  /** Whether that is because this instance was killed in its first minute with the stored values. */
+  readonly wasKilled?: boolean
   readonly verdict?: Verdict | undefined
   readonly turn?: Turn | undefined
 }
@@ -115,6 +118,10 @@ export class Rollout {
   #hasWarned = false
   /** Set while this is the instance that tries the last good values. */
   #retreat: Session | undefined
+  /** Resolves once the last mark is written, or no longer wanted. */
+  #marked: Promise<unknown> = Promise.resolve()
+  /** Holds the turns after this instance was killed in an attempt. */
+  readonly #suspicion = new CancelSource()
 
   constructor(options: RolloutOptions) {
     this.#options = options
@@ -166,7 +173,7 @@ export class Rollout {
   /** Decides about the stored values at a start, and records the attempt if it is one. Never fails. */
   start(
     stored: PrefixSnapshot,
-    hasFallback: boolean,
+    { hasFallback, isCached }: { readonly hasFallback: boolean; readonly isCached: boolean },
     signal: CancelSignal,
   ): Promise<StartDecision> {
     return this.#briefly<StartDecision>({ defers: false }, signal, async (signal) => {
@@ -174,8 +181,12 @@ export class Rollout {
         const reading = await this.#read(stored, signal)
         const { record, state, traffic } = reading
         const verdict = verdictOn(record, state)
-        const { host } = this.#options.identity
-        const decision = decideStart(record, state, host)
+        const { host, pid, isRunning } = this.#options.identity
+        // Containers can share a host name and a process ID, so only the lease can confirm this.
+        const wasOwn = (each: Attempt): boolean =>
+          isCached && each.host === host && (each.pid === pid || !isRunning?.(each.pid))
+        const wasKilled = !verdict && hasFallback && openAttempts(record, state).some(wasOwn)
+        const decision = wasKilled ? 'defer' : decideStart(record, state, host)
         if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
         else if (verdict) this.note(stored)
         const isAlone = async () =>
@@ -188,9 +199,20 @@ export class Rollout {
         const isReturning = reading.hosts.includes(host)
         if (follows && !awaitsOutcome && !isReturning) return { defers, verdict }
         const turn = await this.#begin(stored, reading, { phase: 'start', follows }, signal)
-        if (turn) return { defers, verdict, turn }
+        if (turn === undefined) continue
+        if (wasKilled) this.#holdTurns(record.candidate?.readyMs ?? 0)
+        return { defers, wasKilled, verdict, turn }
       }
     })
+  }
+
+  /** For long enough that the lease expires, and that the next instance would have been killed too. */
+  #holdTurns(turnMs: number): void {
+    const holdMs = Math.max(defaultTtlSeconds * 1000, 2 * turnMs)
+    this.mark('turns', this.#suspicion)
+    void pause(this.#options.clock, holdMs, this.#suspicion).then(() =>
+      this.#suspicion.abort(undefined),
+    )
   }
 
   /**
@@ -254,19 +276,21 @@ export class Rollout {
   mark(mark: Mark, signal: CancelSignal): void {
     const { clock } = this.#options
     const retries = new Retries({ clock, mayRetry: () => true }, signal, { backoff })
+    const written = new CancelSource()
     const keep = async (): Promise<void> => {
       while (!signal.aborted) {
         const session = await Session.open(this.#leasing(signal))
-        const lost = new Promise((resolve) => session.ended.addEventListener('abort', resolve))
+        const lost = whenAborted(session.ended)
         try {
           await this.#keys.putMark(mark, session.lease, signal)
+          written.abort(undefined)
           await abortable(lost, signal)
         } finally {
           this.#closeAfterNotes(session)
         }
       }
     }
-    void this.#track(retries.run(keep))
+    this.#marked = Promise.race([whenAborted(written), this.#track(retries.run(keep))])
   }
 
   /**
@@ -294,9 +318,9 @@ export class Rollout {
     this.#retreat = undefined
   }
 
-  /** A rejection must be stored before the others act on the deletion of a key. */
+  /** A rejection, or a mark that takes over, must be stored before the others act on the deletion of a key. */
   #closeAfterNotes(session: Session): void {
-    void this.#track(this.#noted.then(() => session.close()))
+    void this.#track(Promise.all([this.#noted, this.#marked]).then(() => session.close()))
   }
 
   /** Passes on the record and each change of it, until `signal` aborts. Outlasts every error. */
@@ -315,6 +339,7 @@ export class Rollout {
 
   /** Waits up to 2 s for notes to be written and keys to be deleted. */
   async close(): Promise<void> {
+    this.#suspicion.abort(undefined)
     const drain = async (): Promise<void> => {
       while (this.#pending.size > 0) await Promise.all(this.#pending)
     }
@@ -479,6 +504,10 @@ export class Rollout {
     this.#pending.add(settled)
     return settled
   }
+}
+
+function whenAborted(signal: CancelSignal): Promise<unknown> {
+  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(undefined)))
 }
 
 interface Beginning {

@@ -20,7 +20,9 @@ function checkSickRun(ledger: Ledger, run: Run): void {
     return
   // A witness that fails its own probes looks like an outage, which a program then gets time to recover from.
   const sinceMs = run.sickMs - 35_000 - ledger.setup.minReadyMs
-  if (ledger.disturbancesIn(sinceMs, dueMs).some(({ kind }) => !['arrival', 'drain'].includes(kind)))
+  if (
+    ledger.disturbancesIn(sinceMs, dueMs).some(({ kind }) => !['arrival', 'drain'].includes(kind))
+  )
     return
   ledger.violate('rule 8, an unhealthy program is left running', describe(run))
 }
@@ -48,7 +50,11 @@ function checkRepeat(ledger: Ledger, run: Run): void {
 function checkFalseAlarm(ledger: Ledger): void {
   if (ledger.runs.some(({ behaviour }) => behaviour !== 'good') || ledger.mayLookBad(0)) return
   for (const run of ledger.runs) {
-    const line = run.life.log.find((each) => /rejecting revision|(is|are) rejected/.test(each))
+    // A start that fails without any change is reported by that instance, but blocks no other.
+    const pattern = ledger.startsInOutage(run.life)
+      ? /(is|are) rejected/
+      : /rejecting revision|(is|are) rejected/
+    const line = run.life.log.find((each) => pattern.test(each))
     if (line) ledger.violate('rule 9, a false alarm rejects a change', `${run.pod.name}: ${line}`)
   }
 }

@@ -47,7 +47,15 @@ export interface Run {
 
 export interface Disturbance {
   /** `drain` is SIGTERM for a healthy instance. `database` fails all probes, and `ailment` those of one proven program. */
-  readonly kind: 'network' | 'signal' | 'drain' | 'probe' | 'crash' | 'arrival' | 'database' | 'ailment'
+  readonly kind:
+    | 'network'
+    | 'signal'
+    | 'drain'
+    | 'probe'
+    | 'crash'
+    | 'arrival'
+    | 'database'
+    | 'ailment'
   /** Absent if it concerns all. */
   readonly pod?: PodRecord
   readonly fromMs: number
@@ -101,6 +109,11 @@ export class Ledger {
 
   lacksDatabase(fromMs: number, toMs = fromMs): boolean {
     return this.disturbancesIn(fromMs, toMs).some(({ kind }) => kind === 'database')
+  }
+
+  /** Whether the database was down before the first program of that process was ready. */
+  startsInOutage({ fromMs }: Run['life']): boolean {
+    return this.lacksDatabase(fromMs, fromMs + this.setup.turnMs)
   }
 
   podsAt(atMs: number): PodRecord[] {

@@ -105,6 +105,12 @@ export function needsAttempt({ candidate }: RolloutRecord, state: SettingsState)
   return readyAttemptsAt(state, candidate?.attempts ?? []).length < maxUnfinished
 }
 
+/** The attempts whose program has been ready with this state, and that have no outcome yet. */
+export function openAttempts(record: RolloutRecord, state: SettingsState): Attempt[] {
+  const attempts = candidateAt(record, state)?.attempts ?? []
+  return attempts.filter((each) => wasReady(each) && each.phase !== 'stopped')
+}
+
 /** The control group: instances that run earlier values, and say how their probes fare. */
 export interface Witnesses {
   readonly up: number

@@ -54,7 +54,7 @@ async function play(onChange, steps: string): Promise<string> {
     killTimeoutMs: 10_000,
     report() {},
     readiness(environment, signal, onOverdue) {
-      actions.overdue = onOverdue
+      actions.overdue = () => onOverdue('overdue')
       return readinessOf({ clock })(environment, signal, onOverdue)
     },
     onApplied: note('works'),
