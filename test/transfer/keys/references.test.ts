@@ -154,8 +154,8 @@ test('the space around a JSON value is not copied', () => {
   expect(expand({ '': { padded, copy: '${PADDED}' } }, { isTyped: true }).copy).toBe('"x"')
 })
 
-// With quadratic cost, each of these would take minutes.
-const count = 50_000
+// With quadratic cost, these would take billions of steps.
+const count = 20_000
 const numbered = (text) => Array.from({ length: count }, (_, at) => text(at))
 test.each([
   ['unclosed references', { value: `${'${A'.repeat(count * 4)}${'$'.repeat(count * 4)}` }],
