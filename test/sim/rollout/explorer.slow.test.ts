@@ -45,6 +45,14 @@ const scenarios = [
   '4 ready eager young restricted: set a soon, sleep 3, prepare, upgrade',
   '4 ready: set a good, sleep 1, batches 70, sleep 20, set x crash',
   '3 ready min-ready flaky: set a good, batches 70',
+  '2 ready eager: set x oom, sleep 13, set b soon',
+  '2: set y oom, sleep 1, set a late',
+  '2 ready: set a oom, sleep 5, set b crash',
+  '3 ready creeping: set a sick, sleep 8, set b crash, sleep 70, replace 0',
+  '1 ready young flaky creeping: set b oom, database 70',
+  '3 ready slow flaky: set y good, sleep 35, database 70',
+  '4 ready min-ready flaky: set a good, sleep 6, database 20, sleep 1, upgrade',
+  '5 ready min-ready slow eager brutal: set a hang, batches 1, sleep 3, unset',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

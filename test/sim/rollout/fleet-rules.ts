@@ -254,6 +254,8 @@ function checkDowntime(ledger: Ledger, pod: PodRecord): void {
   const limitMs = 2 * 35_000 + 2 * setup.startMs + 10_000 + retrialsMs
   const isExcused = (fromMs: number, toMs: number) =>
     ledger.storedAt(toMs).atMs > fromMs ||
+    // An attempt at the previous values is under way.
+    pod.runs.some((run) => run.startMs < ledger.storedAt(toMs).atMs && run.endMs > fromMs) ||
     ledger.retries.some((atMs) => fromMs < atMs && atMs < toMs) ||
     ledger
       .disturbancesIn(fromMs, toMs)

@@ -30,8 +30,14 @@ function checkSickRun(ledger: Ledger, run: Run): void {
 /** Two failures reject a change, at the latest when the leases of their processes expire. */
 function checkRepeat(ledger: Ledger, run: Run): void {
   const { id, pod, startMs } = run
+  const stored = ledger.storedAt(startMs)
+  // The failures of a fallback count only once the stored values are rejected.
+  const trials = ledger.runs.filter(
+    (each) => id !== stored.id && each.id === stored.id && each.startMs < startMs,
+  )
   const sinceMs = Math.max(
-    ledger.storedAt(startMs).atMs,
+    stored.atMs,
+    ...trials.map(({ endMs }) => endMs + leaseMs),
     ...ledger.retries.filter((atMs) => atMs <= startMs),
   )
   const failures = ledger.runs.filter(

@@ -1,5 +1,7 @@
 import { vi } from 'vitest'
+import * as health from '../../../src/client/rollout/health.js'
 import { Rolling } from '../../../src/client/rollout/rolling.js'
+import { Rollout } from '../../../src/client/rollout/rollout.js'
 import * as blaming from '../../../src/client/rollout/state/blame.js'
 import * as states from '../../../src/client/rollout/state/instance-state.js'
 import * as machine from '../../../src/client/rollout/state/rollout-machine.js'
@@ -58,6 +60,30 @@ export const rolloutBugs: readonly ExplorerBug[] = [
     steps: '1 ready: set a good, sleep 8, finish 0, sleep 8, crash 0',
     violation: 'rule 7, a finished job gets older values',
     inject: () => vi.spyOn(Rolling.prototype, 'finished').mockReturnValue(),
+  },
+  {
+    name: 'probing ends with readiness',
+    steps: '4 ready min-ready: set a sick',
+    violation: 'rule 8, an unhealthy program is left running',
+    inject: () => vi.spyOn(health, 'keepProbing').mockResolvedValue(),
+  },
+  {
+    name: 'an attempt ends with readiness',
+    steps: '4 ready min-ready: set a oom',
+    violation: 'rule 8, a change is tried after two late failures',
+    inject: () => vi.spyOn(Rollout.prototype, 'keepOpen').mockReturnValue(() => {}),
+  },
+  {
+    name: 'every lapse is blamed on the change',
+    steps: '4 ready: set a good, sleep 13, database 20',
+    violation: 'rule 9, a false alarm rejects a change',
+    inject: () => vi.spyOn(machine, 'causeOfLapse').mockReturnValue('change'),
+  },
+  {
+    name: 'a stopped instance leaves its attempt open',
+    steps: '4 ready: set a good, sleep 13, upgrade, sleep 20, scale 5',
+    violation: 'rule 9, a false alarm rejects a change',
+    inject: () => ignoreEvents(({ type }) => type === 'withdrawn'),
   },
 ]
 
