@@ -3,7 +3,7 @@
 //   record       what has worked and what has failed; the only key without a lease
 //   queue/LEASE  a lock, which the instances that need the change pass one by one
 //   turns/LEASE  an instance that is restarting, starting with an untried change or unhealthy with it; may name its host
-//   turns/ready-LEASE  an attempt whose program is ready, for the rest of its first minute
+//   ready-*      an attempt whose program is ready, for the rest of its first minute
 //   up/LEASE     a queued instance whose probes succeed
 //   down/LEASE   an instance whose probes fail with the last good values
 //   retreat      the one unhealthy instance that is trying the last good values
@@ -86,7 +86,7 @@ export interface Reading {
   readonly record: RolloutRecord
   readonly traffic: Omit<Traffic, 'width'>
   readonly witnesses: Witnesses
-  /** Those that the turns name. */
+  /** Those that the turns and the open attempts name. */
   readonly hosts: readonly string[]
   /** Absent if the key has a newer format, and must be left alone. */
   readonly stored: RolloutRecord | undefined
@@ -135,7 +135,8 @@ export class FleetKeys {
       rangeOp({ ...rangeOf(`${this.#folder}turns/`), limit: maxListed }),
       rangeOp({ ...rangeOf(reportFolder), countOnly: true }),
       rangeOp({ ...rangeOf(`${reportFolder}.rollout/`), countOnly: true }),
-      ...[`turns/${readyPrefix}`, 'up/', 'down/', 'retreat'].map((name) =>
+      rangeOp({ ...rangeOf(this.#folder + readyPrefix), limit: maxListed }),
+      ...['up/', 'down/', 'retreat'].map((name) =>
         rangeOp({ ...rangeOf(this.#folder + name), countOnly: true }),
       ),
     ]
@@ -145,13 +146,14 @@ export class FleetKeys {
     )
     const stored = this.#parse(record?.kvs[0])
     const known = stored ?? { prefixes, worked: [] }
-    const ids = turns?.kvs.map(({ key }) => key.toString().split('/').at(-1) ?? '') ?? []
+    const leased = [turns, ready].flatMap((each) => each?.kvs ?? [])
+    const ids = leased.map(({ key }) => key.toString().split('/').at(-1) ?? '')
     return {
       revision: header?.revision ?? 0,
-      record: turns?.more ? known : swept(known, ids),
+      record: turns?.more || ready?.more ? known : swept(known, ids),
       traffic: {
         queued: queue?.count ?? 0,
-        turns: (turns?.count ?? 0) - (ready?.count ?? 0),
+        turns: turns?.count ?? 0,
         reports: (all?.count ?? 0) - (own?.count ?? 0),
       },
       witnesses: {
@@ -159,7 +161,7 @@ export class FleetKeys {
         down: down?.count ?? 0,
         isRetreating: Boolean(retreat?.count),
       },
-      hosts: turns?.kvs.map(({ value }) => value.toString()) ?? [],
+      hosts: leased.map(({ value }) => value.toString()),
       stored,
       writtenAt: record?.kvs[0]?.modRevision ?? 0,
       verdict: verdict?.kvs[0],
@@ -220,7 +222,8 @@ export class FleetKeys {
       success.push(putOp({ key, value: Buffer.from(text) }))
     if (turn !== undefined) {
       const { id, lease, host } = turn
-      success.push(putOp({ key: this.#key(`turns/${id}`), value: Buffer.from(host), lease }))
+      const name = id.startsWith(readyPrefix) ? id : `turns/${id}`
+      success.push(putOp({ key: this.#key(name), value: Buffer.from(host), lease }))
     }
     const width = candidate && widthOf(verdict, candidate.state)
     const wasRejected = width === 0 || (stored && candidate && verdictOn(stored, candidate.state))

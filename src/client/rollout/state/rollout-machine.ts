@@ -234,7 +234,7 @@ export function advance(
   }
 }
 
-/** Marks the attempts whose key under `turns/` is gone as unfinished. */
+/** Marks the attempts whose leased key is gone as unfinished. */
 export function swept(record: RolloutRecord, turns: readonly string[]): RolloutRecord {
   // Sweeping those of a rejected start would only make every reader write.
   const isSettled = (attempt: Attempt) =>

@@ -22,7 +22,7 @@ export const readyPrefix = 'ready-'
 
 /** A run of the program with the candidate that has no outcome yet. */
 export interface Attempt {
-  /** The name of its leased key under `turns/`. Without that key, the attempt is unfinished. */
+  /** The name of its leased key. Without that key, the attempt is unfinished. */
   readonly id: string
   readonly host: string
   readonly pid: number
@@ -71,6 +71,10 @@ export interface RolloutRecord {
   readonly candidate?: Candidate | undefined
 }
 
+interface StoredJson extends RolloutRecord {
+  readonly candidate?: Candidate & { readonly readyAttempts?: readonly Attempt[] }
+}
+
 export type ParsedRecord =
   | { readonly record: RolloutRecord }
   | { readonly problem: string; readonly isNewer?: boolean }
@@ -112,7 +116,15 @@ export function isFirstFailureLate(record: RolloutRecord): boolean {
 
 /** Equal records have equal text. */
 export function encodeRecord(record: RolloutRecord): string {
-  return JSON.stringify({ format: currentFormat('rolloutRecord'), ...normalized(record) })
+  const { candidate, ...rest } = normalized(record)
+  // 0.9.0 would take these for unfinished, because their keys are not among the turns.
+  const ready = candidate?.attempts.filter(wasReady) ?? []
+  const stored = candidate && {
+    ...candidate,
+    attempts: candidate.attempts.filter((each) => !wasReady(each)),
+    readyAttempts: ready.length > 0 ? ready : undefined,
+  }
+  return JSON.stringify({ format: currentFormat('rolloutRecord'), ...rest, candidate: stored })
 }
 
 /**
@@ -125,11 +137,15 @@ export function parseRecord(text: string, writtenAt: number): ParsedRecord {
     return { problem: newerFormatProblem('the key', 'rolloutRecord', json.format), isNewer: true }
   }
   if (!isRecord(json)) return { problem: 'damaged rollout record' }
-  const { good, worked, failure, candidate } = json
+  const { good, worked, failure } = json
+  const candidate = json.candidate && {
+    ...json.candidate,
+    attempts: [...json.candidate.attempts, ...(json.candidate.readyAttempts ?? [])],
+  }
   const revisions = [good, ...worked, failure, candidate?.state].map((each) => each?.revision)
   return [...revisions, candidate?.liftedAt].some((revision = 0) => revision >= writtenAt)
     ? { problem: 'a rollout record from another cluster' }
-    : { record: normalized(json) }
+    : { record: normalized({ ...json, candidate }) }
 }
 
 /** Keeps the known fields, in a fixed order and within their limits. */
@@ -164,7 +180,7 @@ function normalized(record: RolloutRecord): RolloutRecord {
   }
 }
 
-function isRecord(json: unknown): json is RolloutRecord {
+function isRecord(json: unknown): json is StoredJson {
   if (!isObject(json) || json.format !== currentFormat('rolloutRecord')) return false
   const { prefixes, good, worked, failure, candidate } = json
   if (!Array.isArray(prefixes) || !prefixes.every((each) => typeof each === 'string')) return false
@@ -177,8 +193,9 @@ function isRecord(json: unknown): json is RolloutRecord {
     (candidate === undefined ||
       (isObject(candidate) &&
         fits(candidate.state) &&
-        Array.isArray(candidate.attempts) &&
-        candidate.attempts.every(isAttempt) &&
+        [candidate.attempts, candidate.readyAttempts ?? []].every(
+          (list) => Array.isArray(list) && list.every(isAttempt),
+        ) &&
         [candidate.readyMs, candidate.liftedAt].every(isOptionalCount) &&
         isOptionalText(candidate.stranded) &&
         (candidate.verdict === undefined || isVerdict(candidate.verdict))))

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
+import { prefixRange } from '../../../../src/base/encoding/bytes.js'
 import { Operator } from '../../../sim/rollout/operator.js'
 import type { Feature } from '../../../sim/rollout/setup.js'
 import { steps } from '../../../sim/rollout/steps.js'
-import { all, old, play, type Tools } from './simulated-fleet.js'
+import { all, folder, old, play, type Tools } from './simulated-fleet.js'
 
 const guide: Feature[] = ['ready', 'min-ready']
 
@@ -70,6 +71,17 @@ describe('a good change', () => {
       expect(t.log.join('\n')).not.toMatch(/reject|unhealthy|returning/)
     }),
   )
+
+  test('keeps its open attempts where 0.9.0 neither waits for them nor counts them', () =>
+    play(4, ['ready'], async (t) => {
+      await t.set('good-9')
+      await t.pass(10)
+      const { attempts, readyAttempts } = (await t.record()).candidate
+      const turns = await t.call('range', prefixRange(`${folder}turns/`))
+      expect([attempts.length, turns.count, readyAttempts.length]).toEqual([0, 0, 2])
+      await t.pass(60)
+      expect((await t.call('range', prefixRange(folder))).count).toBe(1)
+    }))
 
   test('arrives after the first instance is killed once', () =>
     play(4, guide, async (t) => {
