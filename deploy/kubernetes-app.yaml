@@ -35,7 +35,7 @@ spec:
       args:
         - --on-change=rolling
         - --report=app-instances/
-        - --ready=curl -fs localhost:8080/health
+        - --ready=curl -fsS localhost:8080/health
         # Longer than the readiness probe takes to put the pod back into its Service.
         - --min-ready=10s
         - --

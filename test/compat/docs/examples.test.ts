@@ -6,7 +6,7 @@ import { runtimeBin } from '../../package/user.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
-import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
+import { codeBlocks, linkPackage, onPort, projectRoot, shellCommands } from './manual.js'
 
 /** The first two have their own tests, and the others have no examples to run. */
 const guidesNotRun = ['tutorial.md', 'etcd-clients.md', 'concepts.md', 'faq.md', 'web-ui.md']
@@ -82,7 +82,7 @@ async function runExample(project, language: string, code: string) {
 async function runCommand(project, command: string, expected: string | undefined) {
   if (readmeCommands.includes(command)) return
   if (expected === undefined) throw new Error(`add <!-- expect: … --> after "${command}"`)
-  const isStream = / -N | --follow| --watch/.test(command)
+  const isStream = / -N | --follow| --watch| --ready /.test(command)
   const script = isStream ? `exec ${command}` : command
   const options = {
     command: 'sh',
@@ -91,8 +91,6 @@ async function runCommand(project, command: string, expected: string | undefined
     cwd: project.path,
     env: {
       ETCDCTL_API: '3',
-      // For a readiness check, which the server's own /health answers.
-      PORT: project.address.split(':')[1],
       ETCDCTL_ENDPOINTS: project.address,
       PATH: [join(project.path, 'node_modules', '.bin'), process.env.PATH].join(delimiter),
     },
@@ -130,8 +128,12 @@ describe('the manual', () => {
     await using project = await startProject()
     // The README's commands are for a clone.
     if (page === 'README.md') await symlink(join(projectRoot, 'dist'), join(project.path, 'dist'))
+    const [servicePort] = await freePorts(1)
     for (const block of blocks) {
-      const code = block.code.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
+      const code = onPort(block.code, servicePort).replace(
+        /(localhost|127\.0\.0\.1):2379/g,
+        project.address,
+      )
       const fileName = /^# ([\w.-]+\.\w+)\n/.exec(code)?.[1]
       if (fileName !== undefined) await writeFile(join(project.path, fileName), code)
       else if (/^[jt]s$/.test(block.language)) await runExample(project, block.language, code)
