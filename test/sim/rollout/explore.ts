@@ -7,6 +7,7 @@ import { Fleet } from './fleet.js'
 import { checkFleet } from './fleet-rules.js'
 import { checkHealth } from './health-rules.js'
 import { provenMs } from './ledger.js'
+import { checkNodeFleet } from './node-rules.js'
 import { Operator } from './operator.js'
 import { drawScenario, parseScenario } from './scenario.js'
 import { Server } from './server.js'
@@ -57,6 +58,7 @@ function play(seed: number, scenario: Scenario<Feature>, note?: (line: string) =
       await stage.operator.finish()
       checkFleet(fleet.ledger)
       checkHealth(fleet.ledger)
+      checkNodeFleet(fleet.ledger)
     } catch (error) {
       fleet.ledger.violate('the run fails', error.stack)
     }

@@ -247,6 +247,8 @@ function checkOfflineStarts(ledger: Ledger, pod: PodRecord): void {
 /** Allows for two hanging attempts, and then a good start. */
 function checkDowntime(ledger: Ledger, pod: PodRecord): void {
   const { setup } = ledger
+  // Without a cache file, a Node service cannot know that it has crashed with the last good values.
+  if (setup.has('node') && setup.has('uncached') && pod.version === 3) return
   // Under an eager probe, a version that needs rejected values waits for its siblings' retrials,
   // which a failed probe prolongs.
   const retrialsMs =

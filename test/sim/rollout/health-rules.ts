@@ -8,7 +8,7 @@ const sustainedMs = 12_000
 export function checkHealth(ledger: Ledger): void {
   for (const run of ledger.runs) {
     if (run.sickMs < Infinity) checkSickRun(ledger, run)
-    if (run.behaviour === 'sick' || run.behaviour === 'oom') checkRepeat(ledger, run)
+    if (['sick', 'oom'].includes(run.behaviour) || run.ending === 'oom') checkRepeat(ledger, run)
   }
   checkFalseAlarm(ledger)
   checkOutages(ledger)
@@ -58,7 +58,7 @@ function checkFalseAlarm(ledger: Ledger): void {
   for (const run of ledger.runs) {
     // A start that fails without any change is reported by that instance, but blocks no other.
     const pattern = ledger.startsInOutage(run.life)
-      ? /(is|are) rejected/
+      ? /(is|are) rejected \(/
       : /rejecting revision|(is|are) rejected/
     const line = run.life.log.find((each) => pattern.test(each))
     if (line) ledger.violate('rule 9, a false alarm rejects a change', `${run.pod.name}: ${line}`)

@@ -6,6 +6,7 @@ import * as blaming from '../../../src/client/rollout/state/blame.js'
 import * as states from '../../../src/client/rollout/state/instance-state.js'
 import * as machine from '../../../src/client/rollout/state/rollout-machine.js'
 import type { ExplorerBug } from '../run/exploration.js'
+import { nodeBugs } from './node-bugs.js'
 
 /** At least one for each rule. They replace a module's function, which only Vitest can do. */
 export const rolloutBugs: readonly ExplorerBug[] = [
@@ -85,6 +86,7 @@ export const rolloutBugs: readonly ExplorerBug[] = [
     violation: 'rule 9, a false alarm rejects a change',
     inject: () => ignoreEvents(({ type }) => type === 'withdrawn'),
   },
+  ...nodeBugs,
 ]
 
 function ignoreEvents(isIgnored: (event: machine.RolloutEvent) => boolean): Disposable {

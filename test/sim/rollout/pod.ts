@@ -6,6 +6,8 @@ import type { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
 import { type Ledger, type PodRecord, type Run, servedUntil } from './ledger.js'
+import type { Volume } from './node-process.js'
+import { NodeService } from './node-service.js'
 import { SimulatedProgram } from './program.js'
 import type { Server } from './server.js'
 import type { Setup } from './setup.js'
@@ -28,7 +30,7 @@ export interface Surroundings {
 interface Life {
   readonly process: SimulatedProcess
   readonly connection: Connection
-  readonly instance: Instance
+  readonly instance: Instance | NodeService
   program?: SimulatedProgram
 }
 
@@ -37,6 +39,7 @@ export class Pod {
   readonly record: PodRecord
   private life: Life | undefined
   private cacheText: string | undefined
+  private readonly volume: Volume = {}
   private cutUntilMs = 0
   /** The failures in a row, which lengthen the pause before a restart. */
   private exits = 0
@@ -104,10 +107,13 @@ export class Pod {
       minReadyMs: setup.minReadyMs || undefined,
       readyTimeoutMs: setup.readyTimeoutMs,
     } as const
+    const host = this.hostOf(process, pid)
     const life: Life = {
       process,
       connection: new Connection(server, process, 'service', isCut),
-      instance: new Instance(settings, this.hostOf(process, pid)),
+      instance: setup.has('node')
+        ? new NodeService(settings, host, setup, this.volume)
+        : new Instance(settings, host),
     }
     this.life = life
     this.probeLiveness(life, clock.nowMs())
@@ -178,7 +184,8 @@ export class Pod {
     }
     this.note('fails its liveness probe')
     // The probe can also hit a good start that follows a bad one.
-    if (!['hang', 'sick'].includes(life.program?.run.behaviour)) ledger.disturb('probe', this.record)
+    if (!['hang', 'sick'].includes(life.program?.run.behaviour))
+      ledger.disturb('probe', this.record)
     this.signal(setup.has('brutal') ? 'SIGKILL' : 'SIGTERM', 'probed')
   }
 

@@ -19,6 +19,8 @@ const shares: Record<Feature, number> = {
   etcd: 10,
   flaky: 40,
   creeping: 30,
+  node: 20,
+  throwing: 40,
 }
 
 /** These look like failures, and must not get a good change rejected. */

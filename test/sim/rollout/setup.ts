@@ -21,6 +21,10 @@ export const features = [
   'flaky',
   /** `sick` and `oom` strike 44 s after the start, instead of 4 s after `--min-ready`. */
   'creeping',
+  /** The pods use `client.config` instead of `run`. */
+  'node',
+  /** With `node`, a change to `crash` values fails the listener, and not the process. */
+  'throwing',
 ] as const
 
 export type Feature = (typeof features)[number]

@@ -217,7 +217,9 @@ function countCurrent(ledger: Ledger, { fromMs }: WaitResult): number {
     const readyMs = setup.has('ready') ? run.readyMs : run.startMs
     if (readyMs + setup.minReadyMs > Math.min(nowMs, run.endMs)) return false
     if (isKnownSick(ledger, run)) return false
-    const mayLinger = ['fault', 'probed', 'oom'].includes(run.ending)
+    const mayLinger =
+      ['fault', 'probed', 'oom'].includes(run.ending) ||
+      (setup.has('node') && run.ending === 'killed')
     const lingerMs =
       mayLinger || ledger.wasOffline(run.pod, run.endMs - leaseMs, nowMs) ? leaseMs : 1000
     return nowMs <= run.endMs + lingerMs || ledger.wasOffline(run.pod, nowMs - leaseMs, nowMs)

@@ -1,0 +1,91 @@
+import type { InstanceHost, InstanceSettings } from '../../../src/cli/commands/run/instance.js'
+import type { Config } from '../../../src/client/config/config.js'
+import type { Connection } from './connection.js'
+import { NodeProcess, type Volume } from './node-process.js'
+import type { SimulatedProgram } from './program.js'
+import type { Setup } from './setup.js'
+import type { Values } from './values.js'
+
+/**
+ * A service that uses `client.config` with `rolling`, in the place of `run`. Its `change` listener
+ * replaces the program, as it would a connection pool, and a program that exits takes the process with it.
+ */
+export class NodeService {
+  private readonly node: NodeProcess
+  private config: Config<Values> | undefined
+  private program: SimulatedProgram | undefined
+  private isStopping = false
+  private exit: (code: number) => void
+
+  constructor(
+    private readonly settings: InstanceSettings,
+    private readonly host: InstanceHost,
+    private readonly setup: Setup,
+    volume: Volume,
+  ) {
+    const warn = (message: string) => host.stderr.write(message)
+    this.node = new NodeProcess({ ...host, volume, warn })
+  }
+
+  /** Resolves with the exit code. */
+  run(connection: Connection): Promise<number> {
+    const { prefixes, under: report, minReadyMs } = this.settings
+    const { probe } = this.host
+    const rolling = { minReadyMs, ready: probe && ((_, signal) => probe(new Map(), signal)) }
+    const onError = (error: Error) => this.node.warn(error.message)
+    return new Promise((resolve, reject) => {
+      this.exit = (code) => {
+        this.node.exit(code)
+        resolve(code)
+      }
+      this.node.config(connection, [...prefixes], { report, rolling, onError }).then((config) => {
+        if (this.isStopping) return
+        this.config = config as Config<Values>
+        this.use(this.config.value)
+        this.config.on('change', ({ value }) => this.change(value))
+      }, reject)
+    })
+  }
+
+  /** It has no handler until its configuration is loaded. */
+  receive(): void {
+    if (this.config) void this.close()
+    else {
+      this.isStopping = true
+      this.exit(143)
+    }
+  }
+
+  private change(values: Values): void {
+    this.program.end('stopped')
+    const program = this.use(values)
+    if (!this.setup.has('throwing') || program.run.behaviour !== 'crash') return
+    program.end('exited')
+    throw new Error('the listener fails')
+  }
+
+  private use(values: Values): SimulatedProgram {
+    const entries = Object.entries(values).map(
+      ([key, value]) => [key.toUpperCase(), value] as const,
+    )
+    const program = this.host.spawn(new Map(entries)) as SimulatedProgram
+    this.program = program
+    void program.exited.then((code) => {
+      if (program !== this.program || this.isStopping) return
+      if (code === 0) {
+        this.node.idle()
+        return this.close()
+      }
+      // Nothing outlives it to tell the fleet, as with a killed container.
+      if (program.run.ending === 'exited') program.run.ending = 'oom'
+      this.exit(1)
+    })
+    return program
+  }
+
+  private async close(): Promise<void> {
+    this.isStopping = true
+    await this.config.close()
+    this.exit(0)
+  }
+}
