@@ -194,7 +194,21 @@ export class Ledger {
     const faults = this.disturbancesIn(sinceMs, untilMs).filter(
       ({ kind }) => !['arrival', 'drain', 'ailment'].includes(kind),
     )
-    return faults.length > 1 || faults[0]?.kind === 'crash'
+    const [first] = faults
+    if (first?.kind === 'database' && this.endsInRetreat(first)) return true
+    return faults.length > 1 || first?.kind === 'crash'
+  }
+
+  /** Whether a start failed in this outage, and the return to earlier values got past its end. */
+  private endsInRetreat({ fromMs, toMs }: Disturbance): boolean {
+    return this.runs.some(
+      ({ id, ending, startMs, endMs }) =>
+        ending === 'stopped' &&
+        id === this.storedAt(endMs).id &&
+        fromMs < startMs + this.setup.turnMs &&
+        fromMs < endMs &&
+        Math.abs(toMs - endMs) < this.setup.startMs + 5000,
+    )
   }
 }
 
