@@ -416,7 +416,9 @@ describe('a user who may not read the secrets', () => {
       if (String(request.key) === 'secrets/' && outages.length > 0) throw outages.pop()
       return range.call(this, request, options)
     })
-    expect([(await run('instances live/ --wait')).code, outages]).toEqual([0, []])
+    const { code, err } = await run('instances live/ --wait')
+    expect([code, outages]).toEqual([0, []])
+    expect(err).toContain('waiting: cannot read the reports: the connection was lost\n')
   })
 })
 
