@@ -142,6 +142,7 @@ export class RollingConfig<Values extends Offer, Value> {
       // The log of `run` tells of each step. A library speaks only of problems.
       report: () => {},
       onWarning: settings.host.warn,
+      onLastResort: settings.host.warn,
       live: () => this.#live,
       sourceOf: ({ snapshot }) => snapshot,
       replace: (next) => this.#replace(next),

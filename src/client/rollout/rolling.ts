@@ -25,6 +25,8 @@ export interface RollingOptions<Values> extends FallbackOptions<Values>, WaiterO
   replace(next: Values | undefined): void
   /** {@link Rolling.mayInterrupt} may have changed. */
   onStalled(): void
+  /** Receives the reason for a start with rejected values, in the place of `report`. */
+  readonly onLastResort?: (message: string) => void
   /** The program has exited or become unhealthy after it was ready, or is healthy again. */
   onHealth(healthy: PrefixSnapshot | undefined): void
 }
@@ -121,7 +123,8 @@ export class Rolling<Values extends object> {
       let lack = 'there are no last good values'
       if (fallback) lack = 'the last good values have failed on this host'
       else if (lostRevision) lack = `the last good revision, ${lostRevision}, has been compacted`
-      report(`trying the stored values although they ${why}: ${lack}`)
+      const tell = this.#options.onLastResort ?? report
+      tell(`trying the stored values although they ${why}: ${lack}`)
       this.#run = { values: offered, isTrial: true, isRetrial: true }
     }
     return this.#run.values

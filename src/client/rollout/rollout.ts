@@ -31,6 +31,7 @@ import {
   decideStart,
   decideTurn,
   fallbackStates,
+  isInDoubt,
   isSameState,
   mayFollow,
   needsAttempt,
@@ -157,7 +158,8 @@ export class Rollout {
           else lostRevision ??= lastPutOf(state)
         }
         const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
-        const rankOf = ({ revision }: PrefixSnapshot) => (revision < failedAt ? revision : 0)
+        const rankOf = (each: PrefixSnapshot) =>
+          each.revision < failedAt && !isInDoubt(record, stateOf(each)) ? each.revision : 0
         snapshots.sort((a, b) => rankOf(b) - rankOf(a))
         const earlier = snapshots[0] && stateOf(snapshots[0])
         if (stored && hasShrunkSince(changeRevisionOf(stored), stateOf(stored), earlier))

@@ -93,21 +93,24 @@ describe('a good change', () => {
     expect(fleet.pools).toEqual([20, 20, 20, 20])
   })
 
-  test.for([0, 2000, 4000])('survives two instances that close %i ms into their turns', async (ms) => {
-    const fleet = await Services.start({ rolling: { ready: () => true, minReadyMs: 3000 } })
-    await fleet.put('pool', 20)
-    for (const _ of [1, 2]) {
-      const service = await fleet.next(20)
-      await fleet.clock.advance(ms)
-      await service.close()
-      service.exit(0)
-      expect(service.config.value.pool).toBe(20)
-      expect(service.volume.note).toBeUndefined()
-      fleet.all.splice(fleet.all.indexOf(service), 1)
-    }
-    await fleet.clock.advance(40_000)
-    expect(await fleet.wait()).toMatchObject({ exitCode: 0 })
-  })
+  test.for([0, 2000, 4000])(
+    'survives two instances that close %i ms into their turns',
+    async (ms) => {
+      const fleet = await Services.start({ rolling: { ready: () => true, minReadyMs: 3000 } })
+      await fleet.put('pool', 20)
+      for (const _ of [1, 2]) {
+        const service = await fleet.next(20)
+        await fleet.clock.advance(ms)
+        await service.close()
+        service.exit(0)
+        expect(service.config.value.pool).toBe(20)
+        expect(service.volume.note).toBeUndefined()
+        fleet.all.splice(fleet.all.indexOf(service), 1)
+      }
+      await fleet.clock.advance(40_000)
+      expect(await fleet.wait()).toMatchObject({ exitCode: 0 })
+    },
+  )
 
   test('skips an instance that closes while it waits for its turn', async () => {
     const fleet = await Services.start()
@@ -334,6 +337,7 @@ describe('a crash', () => {
     const upgraded = await fleet.add()
     await upgraded.restart(1)
     expect(upgraded.seen).toEqual([10, bad])
+    expect(upgraded.errors.at(-1)).toMatch(/trying the stored values although they are rejected/)
   })
 })
 

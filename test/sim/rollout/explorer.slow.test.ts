@@ -53,6 +53,9 @@ const scenarios = [
   '3 ready slow flaky: set y good, sleep 35, database 70',
   '4 ready min-ready flaky: set a good, sleep 6, database 20, sleep 1, upgrade',
   '5 ready min-ready slow eager brutal: set a hang, batches 1, sleep 3, unset',
+  '2 ready eager node throwing: set a oom, prepare, sleep 3, compact, sleep 5, upgrade',
+  '2 ready slow node: set a oom, sleep 2, set b good, outage 70, sleep 20, set x crash, sleep 200',
+  '2 ready node: prepare, sleep 35, migrate',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {
