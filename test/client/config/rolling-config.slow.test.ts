@@ -187,7 +187,7 @@ describe('a rejection', () => {
     await fleet.clock.advance(1000)
     expect((await fleet.wait()).text).toContain('--retry')
     isBroken = false
-    expect((await fleet.wait({ retry: true })).exitCode).toBe(0)
+    expect((await fleet.wait({ withRetry: true })).exitCode).toBe(0)
     for (const { config } of fleet.all)
       expect([config.value.pool, config.error]).toEqual([bad, undefined])
   })
@@ -324,7 +324,7 @@ describe('a crash', () => {
         .saw(20)
         .find((each) => each !== first)
         .restart(1)
-      await fleet.wait({ retry: true, expected: 3 })
+      await fleet.wait({ withRetry: true, expected: 3 })
     } else await fleet.clock.advance(100_000)
     await first.start()
     expect([first.config.value.pool, (await fleet.wait()).exitCode]).toEqual([20, 0])

@@ -137,7 +137,7 @@ export class Services {
   }
 
   /** Runs `metastore instances --wait`. */
-  async wait({ retry = false, undoOnReject = false, expected = this.all.length } = {}) {
+  async wait({ withRetry: retry = false, undoOnReject = false, expected = this.all.length } = {}) {
     const process = new SimulatedProcess(this.clock, ++this.processes)
     const connection = new Connection(this.server, process, 'root')
     const wait = { timeoutMs: 120_000, expected, undoOnReject }
