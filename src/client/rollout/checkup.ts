@@ -43,7 +43,7 @@ export interface CheckupOptions {
 export class Checkup {
   readonly #options: CheckupOptions
   readonly #startedMs: number
-  /** `due` is past the minute, but waits for the outcome of a failed probe. */
+  /** `due` is past the minute, but waits for a probe to pass, since unhealthy values must not be proven. */
   #probation: Timer | 'due' | undefined
   #probing: CancelSource | undefined
   #judging: CancelSource | undefined
@@ -153,7 +153,7 @@ export class Checkup {
     this.#probation = this.#options.clock.schedule(probationMs, () => {
       this.#probation = 'due'
       const isInDoubt = this.#isOutage || (this.#isReady && Boolean(this.#failures))
-      if (!isInDoubt || !this.isOnTrial) this.#endProbation()
+      if (!isInDoubt || !(this.#isReady || this.isOnTrial)) this.#endProbation()
     })
   }
 
@@ -169,7 +169,7 @@ export class Checkup {
 
   #update(): void {
     const { clock, probe } = this.#options
-    const isNeeded = !this.#isClosed && (this.#isQueued || this.isOnTrial)
+    const isNeeded = !this.#isClosed && (this.#isQueued || this.isOnProbation)
     if (this.#isReady && !isNeeded) {
       this.#probing?.abort(undefined)
       this.#probing = undefined
@@ -215,7 +215,7 @@ export class Checkup {
     this.#failures = 0
     this.#probeMs = this.#options.clock.nowMs() - startMs
     this.#passedAfterMs ??= this.ageMs
-    if (!this.#isReady || !this.isOnTrial) return
+    if (!this.#isReady) return
     this.#stopJudging()
     if (hadLapse) this.#options.onRecovered()
     if (this.#probation === 'due') this.#endProbation()

@@ -71,6 +71,8 @@ export interface RolloutOptions extends FleetOptions {
 /** The permission to try a change. Its methods work in the background, after the earlier notes. */
 export interface Turn {
   readonly attempt: Attempt
+  /** Aborts once its lease is no longer renewed. */
+  readonly ended: CancelSignal
   /** Call once a program is ready again. */
   end(): void
   /** Leaves the turn to expire, so that the instance can return before the next one restarts. */
@@ -257,19 +259,31 @@ export class Rollout {
     const signal = this.#closed
     const warn = (error: unknown): void => this.#warn(error)
     let turn: Turn | undefined
-    this.#afterNotes(async () => {
-      while (turn === undefined) {
+    let isWanted = true
+    const open = async (): Promise<void> => {
+      while (isWanted && turn === undefined) {
         const reading = await this.#read(change, signal)
         const state = stateOnTrial(reading.record, reading.state)
         if (state === undefined || !needsAttempt(reading.record, state)) return
         const beginning = { phase: 'start', isReady: true } as const
         turn = await this.#begin(change, { ...reading, state }, beginning, signal)
+        // An outage of the cluster ends the lease, and must not look like a killed process.
+        turn?.ended.addEventListener('abort', () => isWanted && renew())
       }
-    }, warn)
+    }
+    const withdraw = async (): Promise<void> => {
+      if (turn) await this.#write(change, { type: 'withdrawn', id: turn.attempt.id })
+      turn?.end()
+      turn = undefined
+    }
+    const renew = (): void => {
+      this.#afterNotes(withdraw, warn)
+      this.#afterNotes(open, warn)
+    }
+    this.#afterNotes(open, warn)
     return () => {
-      this.#afterNotes(async () => {
-        if (turn) await this.#write(change, { type: 'withdrawn', id: turn.attempt.id })
-      }, warn)
+      isWanted = false
+      this.#afterNotes(withdraw, warn)
       this.#afterNotes(async () => turn?.end())
     }
   }
@@ -452,6 +466,7 @@ export class Rollout {
     }
     return {
       attempt,
+      ended: session.ended,
       end: () => {
         if (kept) this.#afterNotes(() => this.#letOthersFollow(change, kept))
         release(close)

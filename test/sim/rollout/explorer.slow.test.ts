@@ -56,6 +56,9 @@ const scenarios = [
   '2 ready eager node throwing: set a oom, prepare, sleep 3, compact, sleep 5, upgrade',
   '2 ready slow node: set a oom, sleep 2, set b good, outage 70, sleep 20, set x crash, sleep 200',
   '2 ready node: prepare, sleep 35, migrate',
+  '4 ready min-ready flaky: set x sick, sleep 70, batches 8, sleep 8, crash 2',
+  '4 ready: set a good, sleep 8, outage 20, sleep 40, scale 5',
+  '5 ready: set a good, sleep 5, set x oom, kill 2, sleep 8, set y sick',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

@@ -63,10 +63,11 @@ export class Pod {
     return this.program?.isServing === true
   }
 
-  /** Whether it serves, and its recent probes have passed. */
+  /** Whether it serves, reaches the store, and has passed its recent probes. */
   get isHealthy(): boolean {
     const { ledger, clock } = this.fleet
     const isSeen = this.isServing && this.program.run.readyMs < clock.nowMs() - 500
+    if (ledger.wasOffline(this.record, clock.nowMs(), clock.nowMs())) return false
     return isSeen && !ledger.lacksDatabase(clock.nowMs() - 5000, clock.nowMs())
   }
 
