@@ -8,7 +8,7 @@ import { block } from '../../guest/manual.js'
 import { createCluster, sourced } from '../../support/init-cluster.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { waitFor } from '../../support/wait-for.js'
-import { linkPackage, onPort } from './manual.js'
+import { linkPackage } from './manual.js'
 
 const guide = (pattern: RegExp) => block('guides/configuration', pattern)
 
@@ -37,10 +37,12 @@ async function openShop(folder: string) {
     commit: (edit?: (text: string) => string) => save('shop.yaml', undefined, edit),
     async startInstance(port: number) {
       const cwd = cluster.path(`${port}`)
+      // This moves the default, so that the commands must work without a PORT variable.
+      const onPort = (text: string) => text.replaceAll('8080', `${port}`)
       await mkdir(cwd)
       await save('shop.schema.yaml', cwd)
-      await save('shop.py', cwd, (text) => onPort(text, port))
-      const script = `exec ${onPort(await command(/metastore run .* shop\.py/), port)}`
+      await save('shop.py', cwd, onPort)
+      const script = `exec ${onPort(await command(/metastore run .* shop\.py/))}`
       const options = { ...optionsOf('shop', script, cwd), readyText: 'db.internal 5432' }
       const instance = await StartedProcess.start(options)
       onTestFinished(async () => void (await instance.kill()))

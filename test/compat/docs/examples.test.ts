@@ -6,7 +6,7 @@ import { runtimeBin } from '../../package/user.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
-import { codeBlocks, linkPackage, onPort, projectRoot, shellCommands } from './manual.js'
+import { codeBlocks, linkPackage, projectRoot, shellCommands } from './manual.js'
 
 /** The first two have their own tests, and the others have no examples to run. */
 const guidesNotRun = ['tutorial.md', 'etcd-clients.md', 'concepts.md', 'faq.md', 'web-ui.md']
@@ -91,6 +91,7 @@ async function runCommand(project, command: string, expected: string | undefined
     cwd: project.path,
     env: {
       ETCDCTL_API: '3',
+      PORT: `${(await freePorts(1))[0]}`,
       ETCDCTL_ENDPOINTS: project.address,
       PATH: [join(project.path, 'node_modules', '.bin'), process.env.PATH].join(delimiter),
     },
@@ -128,12 +129,8 @@ describe('the manual', () => {
     await using project = await startProject()
     // The README's commands are for a clone.
     if (page === 'README.md') await symlink(join(projectRoot, 'dist'), join(project.path, 'dist'))
-    const [servicePort] = await freePorts(1)
     for (const block of blocks) {
-      const code = onPort(block.code, servicePort).replace(
-        /(localhost|127\.0\.0\.1):2379/g,
-        project.address,
-      )
+      const code = block.code.replace(/(localhost|127\.0\.0\.1):2379/g, project.address)
       const fileName = /^# ([\w.-]+\.\w+)\n/.exec(code)?.[1]
       if (fileName !== undefined) await writeFile(join(project.path, fileName), code)
       else if (/^[jt]s$/.test(block.language)) await runExample(project, block.language, code)

@@ -44,8 +44,3 @@ export async function linkPackage(project: string): Promise<void> {
     await symlink(join(projectRoot, 'node_modules', name), join(modules, name))
   }
 }
-
-/** Moves the configuration guide's service, and its probe, from port 8080. */
-export function onPort(code: string, port: number | string): string {
-  return code.replace(/(?<="127\.0\.0\.1", )8080|8080(?=\/health)/g, () => `${port}`)
-}

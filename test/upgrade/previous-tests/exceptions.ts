@@ -36,8 +36,7 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
     })),
     {
       file: 'cli/commands/run/supervisor.test.ts',
-      test: 'a rolling change from 1 to 2: admit, ready, exit 0, ready',
-      reason: 'It expects a wrong result: that a finished job rejects the change.',
+      reason: 'It builds private classes around a fake, and their files have been rewritten.',
     },
   ],
 }

@@ -7,7 +7,7 @@ import { delimiter, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/client.js'
 import { freePorts } from '../../../../src/embed/testing/free-ports.js'
-import { codeBlocks, linkPackage, onPort } from '../../../compat/docs/manual.js'
+import { codeBlocks, linkPackage } from '../../../compat/docs/manual.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 import { StartedProcess } from '../../../support/started-process.js'
@@ -30,7 +30,7 @@ setTimeout(() => server.listen(PORT, '127.0.0.1'), MODE === 'hang' ? 1e9 : 1000)
 async function startFleet() {
   const blocks = (await codeBlocks('docs/guides/configuration.md')).map(({ code }) => code.trim())
   const guide = (start) => blocks.find((code) => code.startsWith(start))
-  const command = onPort(guide('metastore run'), '$PORT')
+  const command = guide('metastore run')
     .replace('--typed', '--prefix shop/secrets/ --typed')
     .replace('python3 shop.py', `${process.execPath} ../shop.cjs`)
   const folder = await temporaryFolder('fleet')
