@@ -100,8 +100,9 @@ export async function expectSafeDeploys(endpoint: string, mains: string[] = []):
     }
     await deploy('two', 0, 'current')
     await waitFor(
-      'the reports and the record',
-      async () => (await client.list('live/')).length === 5,
+      'the reports and the record, beside the attempts that stay open for a minute',
+      async () =>
+        (await client.list('live/')).filter(({ key }) => !key.includes('/ready-')).length === 5,
     )
   } finally {
     isDone = true
