@@ -60,6 +60,7 @@ describe('in production', () => {
   const allTerms = () => started.flatMap((each) => each.terms()).sort((a, b) => a.from - b.from)
   const prices = () =>
     Promise.all(instances().map(async (each) => (await each.get('/quote')).cents))
+  const isReport = ({ key }) => !key.includes('/.rollout/')
   const connectAs = (user: string) => connectFrom(at(`cluster/${user}`))
 
   async function startInstance() {
@@ -93,7 +94,7 @@ describe('in production', () => {
     await eventually(async () => ({
       addresses: (await values('shop/state/production/addresses/')).sort(),
       candidates: (await values('shop/locks/')).sort(),
-      reports: (await values('shop/instances/')).length,
+      reports: (await client.list('shop/instances/')).filter(isReport).length,
       leaders: leaders().length,
     })).toEqual({ addresses: urls.sort(), candidates: urls, reports: urls.length, leaders: 1 })
   }
@@ -231,11 +232,14 @@ describe('in production', () => {
     await expectJobRuns()
   })
 
-  test('stopped instances leave nothing behind', async () => {
+  test('stopped instances leave nothing behind but their rollout record', async () => {
     await Promise.all(instances().map(stopInstance))
     await using client = connectAs('admin')
-    for (const prefix of ['locks', 'instances', 'state/production/addresses']) {
+    for (const prefix of ['locks', 'state/production/addresses']) {
       expect(await client.list(`shop/${prefix}/`)).toEqual([])
     }
+    expect(await client.list('shop/instances/')).toMatchObject([
+      { key: expect.stringMatching(/\.rollout\/.*\/record$/) },
+    ])
   })
 })

@@ -266,6 +266,14 @@ describe('a crash', () => {
     expect(fleet.saw(bad)).toHaveLength(ms === 0 ? 1 : 2)
   })
 
+  test.for([0, 1, 2, 3])('of instance %i counts after all have the change', async (at) => {
+    const fleet = await Services.start()
+    await fleet.change(bad)
+    await fleet.clock.advance(30_000)
+    expect((await fleet.all[at].restart(1)).seen).toEqual([10, bad, 10])
+    expect((await fleet.add()).seen).toEqual([10])
+  })
+
   test.for([
     ['SIGKILL', true, undefined],
     ['an exit without a cache file', false, 1],
