@@ -91,8 +91,9 @@ export class Checkup {
     return this.#isReady && this.isOnTrial && (this.#failures ?? 0) >= lapseFailures
   }
 
-  get isOutage(): boolean {
-    return this.#isOutage
+  /** Whether an outage keeps an overdue start running. */
+  get isStalled(): boolean {
+    return this.#isOutage && this.#overdue !== undefined
   }
 
   /**
@@ -125,7 +126,8 @@ export class Checkup {
   /** The program has not become ready in time. */
   overdue(reason: string): void {
     this.#overdue = reason
-    if (!this.#isOutage) this.#judge(0)
+    if (this.#isOutage) this.#options.onOutage()
+    else this.#judge(0)
   }
 
   ready(): void {
@@ -192,7 +194,7 @@ export class Checkup {
     if (!this.#isQueued) return this.hasLapsed ? 'turns' : undefined
     if (failures === 0) return 'up'
     // Holding the turns would also hold up the change that it waits for, which may be the cure.
-    return this.isOnTrial ? undefined : 'down'
+    return this.isOnTrial || failures < lapseFailures ? undefined : 'down'
   }
 
   readonly #probed = (startMs: number, error: ProbeError | undefined): void => {

@@ -164,7 +164,7 @@ export class Rolling<Values extends object> {
   mayInterrupt(wanted: Values): boolean {
     const { values, left, isStalled, checkup } = this.#run
     const isNew = !this.#isSame(wanted, values) && !this.#isSame(wanted, left)
-    return isNew && (isStalled === true || checkup?.isOutage === true)
+    return isNew && (isStalled === true || checkup?.isStalled === true)
   }
 
   started(): void {

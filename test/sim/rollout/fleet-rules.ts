@@ -186,6 +186,11 @@ function checkCapacity(ledger: Ledger): void {
         // An instance without good values to return to must not hold up their successors.
         const isStuck = !ledger.hasFallback(pod, toMs)
         const untilMs = Math.min(signals[0]?.fromMs ?? toMs, lookedRemovedAt(pod, fromMs))
+        // A start that is overdue in an outage yields its turn to a further change.
+        const dueMs = fromMs + (ledger.setup.readyTimeoutMs ?? 30_000)
+        const hasYielded =
+          ledger.lacksDatabase(fromMs, dueMs + 2000) && ledger.storedAt(toMs).atMs > fromMs
+        if (hasYielded) return { pod, fromMs, toMs: Math.min(untilMs, isStuck ? fromMs : dueMs) }
         return { pod, fromMs, toMs: isStuck ? fromMs : untilMs }
       }),
   )
