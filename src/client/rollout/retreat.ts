@@ -8,10 +8,8 @@ const slackMs = 3000
 export interface RetreatOptions {
   readonly clock: Clock
   readonly rollout: Rollout
-  /** The last good values pass at once, so the change seems to be at fault. */
+  /** The last good values pass at once, or a liveness probe may be cutting this short. */
   onBlamed(): void
-  /** The process is being stopped before there is an answer. */
-  onStopped(): void
   /** The change's attempts need not stay open any longer. It is called once, and last. */
   onAnswered(): void
 }
@@ -42,8 +40,7 @@ export class Retreat {
   }
 
   end(outcome?: 'passed' | 'stopped'): void {
-    if (this.#isOpen && outcome === 'passed') this.#options.onBlamed()
-    if (this.#isOpen && outcome === 'stopped') this.#options.onStopped()
+    if (this.#isOpen && outcome) this.#options.onBlamed()
     this.#answer()
     this.#ended.abort(undefined)
     this.#options.rollout.endRetreat()

@@ -404,7 +404,6 @@ export class Rolling<Values extends object> {
       // An outage may have just ended, so values that have been ready get a second attempt.
       onBlamed: () =>
         hasBeenReady ? this.#noteLapse(run) : this.#reject(run, reason, this.#run.values),
-      onStopped: () => this.#noteLapse(run),
       onAnswered: () => {
         withdraw?.()
         if (id) rollout.note(sourceOf(run.values), { type: 'withdrawn', id })

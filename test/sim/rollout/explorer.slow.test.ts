@@ -60,6 +60,7 @@ const scenarios = [
   '4 ready: set a good, sleep 8, outage 20, sleep 40, scale 5',
   '5 ready: set a good, sleep 5, set x oom, kill 2, sleep 8, set y sick',
   '5 ready min-ready: set a hang, sleep 1, database 5, set ax good',
+  '1 ready slow eager flaky: set b hang',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {

@@ -68,6 +68,8 @@ export class Pod {
     const { ledger, clock } = this.fleet
     const isSeen = this.isServing && this.program.run.readyMs < clock.nowMs() - 500
     if (ledger.wasOffline(this.record, clock.nowMs(), clock.nowMs())) return false
+    // Without a probe, `run` cannot tell a healthy start from one that a liveness probe stops.
+    if (isSeen && !this.fleet.setup.has('ready')) return ledger.hasWorked(this.program.run)
     return isSeen && !ledger.lacksDatabase(clock.nowMs() - 5000, clock.nowMs())
   }
 
