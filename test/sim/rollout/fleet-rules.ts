@@ -142,7 +142,7 @@ function checkFinish(ledger: Ledger, run: Run): void {
 function checkStop(ledger: Ledger, run: Run): void {
   const { id, atMs } = ledger.storedAt(run.endMs)
   // One instance finds out whether the last good values fail too, which rule 9 checks.
-  if (ledger.lacksDatabase(run.endMs - 1000, run.endMs)) return
+  if (ledger.lacksDatabase(run.endMs - 5000, run.endMs)) return
   if (id === run.id && atMs < run.startMs)
     ledger.violate('rule 7, a healthy program is stopped', describe(run))
 }

@@ -76,6 +76,7 @@ export class Operator {
   async finish(): Promise<void> {
     const { fleet } = this
     const { ledger, clock } = fleet
+    await fleet.until(() => !ledger.lacksDatabase(clock.nowMs()), 300_000)
     for (let undos = 0; ; undos++) {
       await fleet.settle()
       const bad = badKeys(ledger.stored.values, fleet.version)
