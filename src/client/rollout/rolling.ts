@@ -409,7 +409,11 @@ export class Rolling<Values extends object> {
         if (id) rollout.note(sourceOf(run.values), { type: 'withdrawn', id })
       },
     })
-    return this.#returnTo(this.#leave(run) as Values, run)
+    const fallback = this.#leave(run) as Values
+    // A new process has not timed those values, and would take any later recovery for their success.
+    const usualMs = this.#startTimes.get(fallback) ?? run.checkup?.passedAfterMs
+    if (usualMs !== undefined) this.#startTimes.set(fallback, usualMs)
+    return this.#returnTo(fallback, run)
   }
 
   #endRetreat(outcome?: 'passed' | 'stopped'): void {

@@ -61,6 +61,7 @@ const scenarios = [
   '5 ready: set a good, sleep 5, set x oom, kill 2, sleep 8, set y sick',
   '5 ready min-ready: set a hang, sleep 1, database 5, set ax good',
   '1 ready slow eager flaky: set b hang',
+  '1 ready min-ready uncached node: set y good, batches 35, sleep 6, database 35',
 ]
 
 test.for(scenarios)('the rules hold for %s', async (steps) => {
