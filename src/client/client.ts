@@ -360,7 +360,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   config<Output>(
     prefix: string | readonly string[],
     schema: StandardSchema<unknown, Output>,
-    options?: ConfigOptions<Output>,
+    options?: ConfigOptions<NoInfer<Output>>,
   ): Promise<Config<Output>> {
     return this.#context.run(() => Config.open(this.#context, prefix, schema, options))
   }

@@ -74,6 +74,15 @@ test('fakes, inline loggers and older literals compile, and misuse does not', ()
   expect(idioms).toEqual(new Map())
 })
 
+test('only the schema gives a configuration its type, also without --strict', () => {
+  const program = `
+    import type { Client, ConfigOptions, StandardSchema } from 'DIST/client.js'
+    declare const client: Client, options: ConfigOptions, schema: StandardSchema<unknown, { pool: number }>
+    ;(await client.config('app/', schema, options)).value.pool.toFixed()
+    client.config('app/', schema, { rolling: { ready: ({ pool }) => pool.toFixed() } })`
+  expect(compile([{ program, dist }], false)).toEqual([new Map()])
+}, 60_000)
+
 test.each(plantedBreaks)('a planted break fails the check "%s"', (label) => {
   expect([...(planted?.keys() ?? [])]).toContain(label)
   expect(isDocumented(label, '0.1.0')).toBe(false)

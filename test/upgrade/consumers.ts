@@ -35,7 +35,7 @@ export async function recordConsumer(release: string, builtCheckout: string): Pr
 }
 
 /** Compiles all programs in one compiler run. Returns each one's errors, by the label of the check. */
-export function compile(consumers: readonly Consumer[]): Map<string, string>[] {
+export function compile(consumers: readonly Consumer[], isStrict = true): Map<string, string>[] {
   const folder = mkdtempSync(join(tmpdir(), 'metastore-consumers-'))
   try {
     const files = consumers.map(({ program, dist }, index) => {
@@ -44,7 +44,7 @@ export function compile(consumers: readonly Consumer[]): Map<string, string>[] {
     })
     const args = [
       join(modules, 'typescript', 'bin', 'tsc'),
-      ...'--noEmit --strict --skipLibCheck --pretty false --singleThreaded'.split(' '),
+      ...`--noEmit --strict ${isStrict} --skipLibCheck --pretty false --singleThreaded`.split(' '),
       ...'--module nodenext --target esnext --lib esnext --types node'.split(' '),
       '--typeRoots',
       join(modules, '@types'),

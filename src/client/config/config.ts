@@ -21,7 +21,8 @@ import { RollingConfig } from './rolling-config.js'
 import { type RollingConfigOptions, rollingOptionsOf } from './rolling-options.js'
 import { mismatchError, mismatchSummary } from './schema-mismatch.js'
 
-export interface ConfigOptions<Value = unknown> extends LiveOptions {
+// biome-ignore lint/suspicious/noExplicitAny: a wrapper that takes plain `ConfigOptions` must fit every schema.
+export interface ConfigOptions<Value = any> extends LiveOptions {
   /**
    * Saves the last good configuration in this file, with mode 0600. A service starts from it if the
    * first load takes more than 2 s, finds no cluster, fails the schema or finds that the cluster
