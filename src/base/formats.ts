@@ -92,6 +92,8 @@ const storedFormats = {
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
   /** The field `earlier` in that file. Earlier releases ignore it, and any other version counts as absent. */
   cacheFallback: { name: 'cache fallback', introducedIn: { 1: '0.9.0' } },
+  /** `CACHEFILE.crash`, which a rolling `client.config` leaves. It holds a rollout record, and so has that version. */
+  crashNote: { name: 'crash note', introducedIn: { 1: '0.10.0' } },
   /** `admin/cluster.json`, which `init` writes. It is not in a data directory. */
   clusterPlan: { name: 'cluster plan', introducedIn: { 1: '0.5.0' } },
   /** `admin/next-cas.key`, which exists during a CA rotation. It is plain PEM, so a later version needs another name. */

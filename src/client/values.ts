@@ -92,6 +92,8 @@ type OptionRule = readonly [expected: string, holds: (value: unknown) => boolean
 
 const positiveInteger: OptionRule = ['an integer greater than 0', (value) => isWhole(value, 1)]
 
+const boolean: OptionRule = ['a boolean', (value) => typeof value === 'boolean']
+
 const pointInTime: OptionRule = [
   'a Date after 1970, a revision or a string such as "15m"',
   (value) => typeof value === 'string' || isWhole(types.isDate(value) ? value.getTime() : value, 1),
@@ -133,7 +135,8 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   limit: positiveInteger,
   pageSize: positiveInteger,
   maxAttempts: positiveInteger,
-  previous: ['a boolean', (value) => typeof value === 'boolean'],
+  previous: boolean,
+  expand: boolean,
   signal: ['an AbortSignal', isSignal],
   onError: ['a function', (value) => typeof value === 'function'],
 }

@@ -1,5 +1,5 @@
-// What the fixture `rollout` holds.
-import type { RolloutRecord } from '../../src/client/rollout/state/rollout-record.js'
+// What the fixtures `rollout` and `crash-note` hold.
+import type { Candidate, RolloutRecord } from '../../src/client/rollout/state/rollout-record.js'
 
 const state = (revision: number) => ({ revision, marks: [{ keys: 1, modRevision: revision }] })
 
@@ -25,3 +25,15 @@ const snapshot = (revision: number, value: string) => ({
 })
 
 export const cached = { ...snapshot(3, 'new'), earlier: snapshot(2, 'old') }
+
+/** The fixture `crash-note` holds this record, and its candidate as a note. */
+export const recordOnTrial: RolloutRecord = {
+  ...record,
+  candidate: {
+    ...(record.candidate as Candidate),
+    attempts: [
+      { id: '1f', host: 'a', pid: 1, phase: 'stopped' },
+      { id: 'ready-3-2e', host: 'b', pid: 2, phase: 'start' },
+    ],
+  },
+}

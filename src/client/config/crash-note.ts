@@ -55,12 +55,13 @@ export class CrashNote {
   /** Of the processes that share the file, one gets the note. Any other contents are left alone. */
   async take(): Promise<Candidate | undefined> {
     try {
-      const parsed = parseRecord((await this.#storage.read()) ?? '', Number.POSITIVE_INFINITY)
+      const text = await this.#storage.read()
+      const parsed = parseRecord(text ?? '', Number.POSITIVE_INFINITY)
+      // A full disk leaves an empty file. Like a note about other prefixes, it would block the next.
+      if (text === '' || 'record' in parsed) await this.#storage.remove()
       if (!('record' in parsed)) return undefined
       const { prefixes, candidate } = parsed.record
-      if (JSON.stringify(prefixes) !== JSON.stringify(this.#prefixes)) return undefined
-      await this.#storage.remove()
-      return candidate
+      return JSON.stringify(prefixes) === JSON.stringify(this.#prefixes) ? candidate : undefined
     } catch {
       return undefined
     }

@@ -37,6 +37,7 @@ test.each([
   [{ rolling: { minReadyMs: '10s' } }, /minReadyMs.* a non-negative integer/],
   [{ rolling: { ready: 'curl' } }, /ready.* a function/],
   [{ rolling: { minReady: 10 } }, /minReady/],
+  [{ expand: 'false' }, /expand must be a boolean/],
 ])('%j is rejected', async (options, message) => {
   const opening = async () => served.client.config('app/', Pool, { ...quickly, ...options })
   await expect(opening()).rejects.toThrow(message)
@@ -120,11 +121,20 @@ describe('a crash note', () => {
   const noteAt = (name: string, prefix = 'app/') =>
     new CrashNote(noteFileBeside(`${folder.path}/${name}`), [prefix])
 
-  test('goes to one process with the same prefixes', async () => {
+  test('goes to one process', async () => {
     noteAt('shared').leave(candidate)
-    expect(await noteAt('shared', 'other/').take()).toBeUndefined()
     expect(await noteAt('shared').take()).toMatchObject(candidate)
     expect(await noteAt('shared').take()).toBeUndefined()
+  })
+
+  test.for([
+    ['a full disk', (name: string) => writeFileSync(`${folder.path}/${name}.crash`, '')],
+    ['other prefixes', (name: string) => noteAt(name, 'other/').leave(candidate)],
+  ] as const)('that is useless after %s does not block the next', async ([name, leave]) => {
+    leave(name)
+    expect(await noteAt(name).take()).toBeUndefined()
+    noteAt(name).leave(candidate)
+    expect(await noteAt(name).take()).toMatchObject(candidate)
   })
 
   test('never replaces or deletes another file', async () => {
