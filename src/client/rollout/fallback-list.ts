@@ -23,6 +23,8 @@ export class FallbackList<Values> {
   #list: Values[] = []
   /** The newest that have stayed healthy for a minute, or finished a job. */
   #good: Values | undefined
+  /** The oldest that this process began with. */
+  #inherited: Values | undefined
   /** Watches the record while there is a choice. */
   #watch: CancelSource | undefined
   #record: RolloutRecord | undefined
@@ -43,6 +45,7 @@ export class FallbackList<Values> {
     for (const each of snapshots) usable.set(each, await fallbackOf(each))
     this.#list = [...usable.values()].flatMap((each) => each ?? [])
     this.#good = good && (usable.has(good) ? usable.get(good) : await fallbackOf(good))
+    this.#inherited = this.#list.at(-1)
     this.#hasLost = lostRevision !== undefined
   }
 
@@ -87,10 +90,12 @@ export class FallbackList<Values> {
     const { keep, sourceOf } = this.#options
     const [newest, ...older] = this.#list
     if (newest === undefined) return
-    // One failure may be an accident, so proven values stay in the cache until others are proven.
+    // One failure may be an accident, so the values that it began with stay in the cache until others are proven.
+    const last = this.#good ?? this.#inherited
+    const spare = last && !this.#options.isSame(last, newest) ? last : undefined
     const earlier = this.isGood(newest)
       ? undefined
-      : (older.find((each) => this.isGood(each)) ?? older.at(-1) ?? this.#good)
+      : (older.find((each) => this.isGood(each)) ?? older.at(-1) ?? spare)
     keep(sourceOf(newest), earlier && sourceOf(earlier))
   }
 

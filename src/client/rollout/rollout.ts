@@ -193,8 +193,12 @@ export class Rollout {
         const decision = wasKilled ? 'defer' : decideStart(record, state, host)
         if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
         else if (verdict) this.note(stored)
+        // A turn without an attempt is that of a sibling which is starting with a fallback.
+        const attempts = record.candidate?.attempts.length ?? 0
         const isAlone = async () =>
-          traffic.queued === 0 && !(await this.#keys.isServing(state, signal))
+          traffic.queued === 0 &&
+          traffic.turns <= attempts &&
+          !(await this.#keys.isServing(state, signal))
         const awaitsOutcome =
           hasFallback && (decision === 'defer' || (decision === 'join' && !(await isAlone())))
         const defers = awaitsOutcome || decision === 'rejected'

@@ -64,6 +64,16 @@ const scenarios = [
   '1 ready min-ready uncached node: set y good, batches 35, sleep 6, database 35',
 ]
 
+/** These need the timing of their seed. */
+const seeded = [
+  [10268, '3 uncached node: set b crash, replace 2, sleep 2, upgrade'],
+  [100296, '3 ready young creeping: set x late, settle, upgrade, sleep 5, crash last, compact'],
+] as const
+
+test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {
+  expect((await runRolloutSeed(seed, { steps })).failure).toBeUndefined()
+})
+
 test.for(scenarios)('the rules hold for %s', async (steps) => {
   expect((await runRolloutSeed(1, { steps })).failure).toBeUndefined()
 })

@@ -64,12 +64,12 @@ function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   const storedMs = ledger.storedAt(startMs).atMs
   const isKilled = ({ ending }: Run) =>
     ['fault', 'oom'].includes(ending) || (ending === 'probed' && setup.has('brutal'))
-  const hasRestarted = ({ pod, life }: Run) =>
+  const hasLeft = ({ pod, life }: Run) =>
+    pod.toMs <= startMs ||
     pod.runs.some((each) => life.fromMs < each.life.fromMs && each.life.fromMs < startMs)
   const isServing = (run: Run) =>
     run.readyMs + setup.probingMs < startMs &&
-    run.endMs >
-      (['fault', 'finished'].includes(run.ending) || hasRestarted(run) ? startMs : storedMs)
+    run.endMs > (['fault', 'finished'].includes(run.ending) || hasLeft(run) ? startMs : storedMs)
   const looksAlive = (each: Run) =>
     each.startMs < startMs && startMs < each.endMs + (isKilled(each) ? leaseMs : 0)
   return runs.some((each) => each.id === id && looksAlive(each)) && !runs.some(isServing)
