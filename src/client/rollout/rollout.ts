@@ -160,8 +160,15 @@ export class Rollout {
           else lostRevision ??= lastPutOf(state)
         }
         const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
+        // The record no longer tracks the failures of unproven values from before its good ones.
+        const isUntracked = (each: PrefixSnapshot) =>
+          each !== cached.at(-1) &&
+          each.revision < (record.good?.revision ?? 0) &&
+          !isSameState(stateOf(each), record.good)
         const rankOf = (each: PrefixSnapshot) =>
-          each.revision < failedAt && !isInDoubt(record, stateOf(each)) ? each.revision : 0
+          each.revision >= failedAt || isInDoubt(record, stateOf(each)) || isUntracked(each)
+            ? 0
+            : each.revision
         snapshots.sort((a, b) => rankOf(b) - rankOf(a))
         const earlier = snapshots[0] && stateOf(snapshots[0])
         if (stored && hasShrunkSince(changeRevisionOf(stored), stateOf(stored), earlier))

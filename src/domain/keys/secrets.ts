@@ -267,6 +267,18 @@ export function maskSecrets(key: string, value: string, previous?: string): stri
 }
 
 /** Two versions of a value. Undefined means that the key does not exist. */
+/** A shorter value, such as `1` or `true`, would match unrelated text. */
+const minQuotedSecretLength = 5
+
+/** Masks what looks like a secret in a command's output, and the secret variables that the command was given. */
+export function maskOutput(output: string, variables: Iterable<readonly [string, string]>): string {
+  const text = [...variables]
+    .filter(([name, value]) => value.length >= minQuotedSecretLength && looksSecret(name))
+    .sort(([, a], [, b]) => b.length - a.length)
+    .reduce((text, [, value]) => text.replaceAll(value, secretMask), output)
+  return maskSecrets('', text) ?? text
+}
+
 export interface ValuePair {
   readonly before: string | undefined
   readonly after: string | undefined

@@ -68,6 +68,10 @@ const scenarios = [
 const seeded = [
   [10268, '3 uncached node: set b crash, replace 2, sleep 2, upgrade'],
   [100296, '3 ready young creeping: set x late, settle, upgrade, sleep 5, crash last, compact'],
+  [
+    103282,
+    '2 ready eager: set ax oom, sleep 1, set ab good, sleep 1, set ax hang, compact, sleep 35, finish 1',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

@@ -167,6 +167,8 @@ function followsFailure(ledger: Ledger, change: Change): boolean {
   return ledger.runs.some((run) => {
     if (run.ending !== 'exited' || run.endMs > change.atMs - 2000) return false
     if (ledger.wasOffline(run.pod, run.startMs, run.endMs + 2000)) return false
+    // An outage has kept it from becoming ready, so a later program that does has got past that failure.
+    if (ledger.lacksDatabase(run.startMs, run.endMs)) return false
     const unproven = ledger.changes
       .slice(ledger.lastProven(run.startMs) + 1)
       .filter(({ atMs }) => atMs <= run.startMs)

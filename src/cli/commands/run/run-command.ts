@@ -5,6 +5,7 @@ import { systemClock } from '../../../base/time/clock.js'
 import { cacheFileAt } from '../../../client/config/snapshot-cache.js'
 import type { Probe } from '../../../client/rollout/readiness.js'
 import { newIdentity } from '../../../client/rollout/reporter.js'
+import { maskOutput } from '../../../domain/keys/secrets.js'
 import { emptyPrefixWarning } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
@@ -12,7 +13,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../shared/client-flags.js'
 import { nameStyleOf } from '../shared/name-style.js'
-import { runHook } from '../transfer/shell-hook.js'
+import { HookError, runHook } from '../transfer/shell-hook.js'
 import { ChildProgram } from './child-program.js'
 import { fatalSignals, Instance } from './instance.js'
 import { readSchemaCheck } from './settings-schema.js'
@@ -95,9 +96,15 @@ function readFlags(flags: Flags) {
 function probeOf(command: string | undefined): Probe<Environment> | undefined {
   if (command === undefined) return undefined
   if (command.trim() === '') throw configurationError('--ready: must not be empty')
-  return (environment, signal) => {
+  return async (environment, signal) => {
     const env = Object.fromEntries(environment)
-    return runHook({ name: 'ready', command, env, clock: systemClock }, undefined, signal)
+    try {
+      await runHook({ name: 'ready', command, env, clock: systemClock }, undefined, signal)
+    } catch (error) {
+      if (!(error instanceof HookError)) throw error
+      // A probe fails in most healthy starts, so its output reaches the log routinely.
+      throw new HookError(error.message, maskOutput(error.output, environment), error.exitCode)
+    }
   }
 }
 

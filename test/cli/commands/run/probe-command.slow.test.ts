@@ -70,6 +70,15 @@ test('logs why the first probe failed, once', async () => {
   expect(job.log).toBe('metastore: not ready yet: --ready exited with code 7: refused\n')
 })
 
+test('masks the secrets that a probe prints', async () => {
+  const { client, run } = await openService()
+  await client.put('web/api_token', 'hunter2')
+  await client.put('web/url', 'postgres://app:swordfish@db/app')
+  const job = run(rolling, 'echo "sent $API_TOKEN to $URL"; false', '', '30s')
+  await job.says('not ready yet')
+  expect(job.log).toContain('sent ******** to postgres://app:********@db/app')
+})
+
 test.each(['no-such-probe', '/dev/null'])(
   'rolling gives up on the probe %s, and the corrected command gets the change',
   async (probe) => {
