@@ -10,6 +10,8 @@ import { type Position, survivingOffset } from './position.js'
 import type { SharedReads } from './shared-reads.js'
 import { topicRetryPolicy } from './topic-calls.js'
 
+type Read = ReadResponse & { readonly epochs: readonly EpochStart[] }
+
 /** Bound a consumer's memory, and how long one partition keeps the others waiting. */
 const consumerLimits = { maxRecords: 1000, maxBytes: 256 * 1024 }
 /** Keeps a wait that ends without cause from becoming a busy loop. */
@@ -218,7 +220,7 @@ export class PartitionReader {
     partition: number,
     from: number,
     surviving: number | undefined,
-    current: ReadResponse,
+    current: Read,
     signal: CancelSignal,
   ): Promise<RecordBatch> {
     const { firstOffset, endOffset, epochs } = current
@@ -253,7 +255,7 @@ export class PartitionReader {
     from: number,
     last: LastRecord | undefined,
     signal: CancelSignal,
-  ): Promise<ReadResponse | undefined> {
+  ): Promise<Read | undefined> {
     const { maxRecords } = this.#limits
     const isCheap = last !== undefined && last.length <= maxOverlapBytes
     if (from === 0 || (this.#checked.has(partition) && !isCheap)) {
@@ -279,7 +281,7 @@ export class PartitionReader {
     offset: number,
     maxRecords: number,
     signal: CancelSignal,
-  ): Promise<ReadResponse | undefined> {
+  ): Promise<Read | undefined> {
     for (;;) {
       try {
         return await this.#read({ partition, offset, maxRecords }, signal)
@@ -295,13 +297,13 @@ export class PartitionReader {
   async #read(
     init: Partial<ReadRequest> & { partition: number },
     signal: CancelSignal,
-  ): Promise<ReadResponse> {
+  ): Promise<Read> {
     const { maxBytes } = this.#limits
     const request = { ...this.#topic, ...init, maxBytes, earliest: true, withEpochs: true }
     const onRetry = () => this.#checked.delete(request.partition)
     const read = () => this.#reads.calls.read(request, signal, { onRetry })
-    const { epochs = [], ...found } = await this.#reads.request(signal, read)
-    return { ...found, epochs }
+    const { lineage, ...found } = await this.#reads.request(signal, read)
+    return { ...found, epochs: lineage?.epochs ?? [] }
   }
 
   #retried<T>(signal: CancelSignal, request: (retries: number) => Promise<T>): Promise<T> {

@@ -269,8 +269,10 @@ export class LocalBroker {
       // Access may have ended while the read waited.
       confirmAccess(auth, { ...request, admission: whileRunning(admission) })
       // Unlike the member that forwards a read, the leader knows the epoch that it serves.
-      const epochs = read.withEpochs ? epochStartsOf(this.metadata.lineages.get(groupId)) : []
-      return ReadResponse.encode({ ...found, epochs })
+      const lineage = read.withEpochs
+        ? { epochs: epochStartsOf(this.metadata.lineages.get(groupId)) }
+        : undefined
+      return ReadResponse.encode({ ...found, lineage })
     }
     if (request.exportRecords !== undefined)
       return this.#export(groupId, request.exportRecords, signal)

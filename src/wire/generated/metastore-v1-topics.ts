@@ -2507,7 +2507,7 @@ export interface ReadRequest {
   waitMs: number
   earliest: boolean
   topicId: number
-  withEpochs: boolean
+  withEpochs?: boolean | undefined
 }
 
 // biome-ignore format: generated on one line
@@ -2524,7 +2524,7 @@ export const ReadRequest: ReadRequestCodec = {
     waitMs: init.waitMs ?? 0,
     earliest: init.earliest ?? false,
     topicId: init.topicId ?? 0,
-    withEpochs: init.withEpochs ?? false,
+    withEpochs: init.withEpochs,
   }),
   encode: (message: ReadRequest) => {
     const writer = messageWriter.begin()
@@ -2545,7 +2545,7 @@ function readReadRequest(reader: Reader): ReadRequest {
   let waitMs = 0
   let earliest = false
   let topicId = 0
-  let withEpochs = false
+  let withEpochs: boolean | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -2594,7 +2594,7 @@ function readReadRequest(reader: Reader): ReadRequest {
 }
 
 function writeReadRequest(message: ReadRequest, writer: Writer): void {
-  if (message.withEpochs) writer.bool(72, message.withEpochs)
+  if (message.withEpochs !== undefined) writer.bool(72, message.withEpochs)
   if (message.topicId) writer.uint64(64, message.topicId)
   if (message.earliest) writer.bool(56, message.earliest)
   if (message.waitMs !== 0) writer.int32(48, message.waitMs)
@@ -2610,7 +2610,7 @@ export interface ReadResponse {
   nextOffset: number
   endOffset: number
   firstOffset: number
-  epochs: readonly PartitionEpoch[]
+  lineage?: PartitionLineage | undefined
 }
 
 export const ReadResponse: MessageCodec<ReadResponse> = {
@@ -2620,7 +2620,7 @@ export const ReadResponse: MessageCodec<ReadResponse> = {
     nextOffset: init.nextOffset ?? 0,
     endOffset: init.endOffset ?? 0,
     firstOffset: init.firstOffset ?? 0,
-    epochs: init.epochs ?? [],
+    lineage: init.lineage,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -2637,7 +2637,7 @@ function readReadResponse(reader: Reader): ReadResponse {
   let nextOffset = 0
   let endOffset = 0
   let firstOffset = 0
-  const epochs: PartitionEpoch[] = []
+  let lineage: PartitionLineage | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -2655,7 +2655,8 @@ function readReadResponse(reader: Reader): ReadResponse {
         break
       case 42: {
         const outer = reader.enter()
-        epochs.push(readPartitionEpoch(reader))
+        reader.once(lineage)
+        lineage = readPartitionLineage(reader)
         reader.leave(outer)
         break
       }
@@ -2668,14 +2669,14 @@ function readReadResponse(reader: Reader): ReadResponse {
     nextOffset,
     endOffset,
     firstOffset,
-    epochs,
+    lineage,
   }
 }
 
 function writeReadResponse(message: ReadResponse, writer: Writer): void {
-  for (let index = message.epochs.length - 1; index >= 0; index--) {
+  if (message.lineage !== undefined) {
     const mark = writer.mark()
-    writePartitionEpoch(message.epochs[index] as PartitionEpoch, writer)
+    writePartitionLineage(message.lineage, writer)
     writer.message(42, mark)
   }
   if (message.firstOffset !== 0) writer.int64(32, message.firstOffset)
@@ -2683,6 +2684,53 @@ function writeReadResponse(message: ReadResponse, writer: Writer): void {
   if (message.nextOffset !== 0) writer.int64(16, message.nextOffset)
   for (let index = message.records.length - 1; index >= 0; index--) {
     writer.bytes(10, message.records[index] as Buffer)
+  }
+}
+
+export interface PartitionLineage {
+  epochs: readonly PartitionEpoch[]
+}
+
+export const PartitionLineage: MessageCodec<PartitionLineage> = {
+  name: 'metastore.v1.PartitionLineage',
+  create: (init = {}) => ({
+    epochs: init.epochs ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writePartitionLineage(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readPartitionLineage(new Reader(bytes)),
+  read: readPartitionLineage,
+  write: writePartitionLineage,
+}
+
+function readPartitionLineage(reader: Reader): PartitionLineage {
+  const epochs: PartitionEpoch[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10: {
+        const outer = reader.enter()
+        epochs.push(readPartitionEpoch(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    epochs,
+  }
+}
+
+function writePartitionLineage(message: PartitionLineage, writer: Writer): void {
+  for (let index = message.epochs.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writePartitionEpoch(message.epochs[index] as PartitionEpoch, writer)
+    writer.message(10, mark)
   }
 }
 

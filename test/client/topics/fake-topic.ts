@@ -149,8 +149,8 @@ export class FakeTopic {
       return index === 0 || bytes <= maxBytes
     })
     for (const { length } of records) this.readBytes += length
-    const epochs = this.epochs[partition] ?? []
-    return { records, nextOffset: start + records.length, endOffset, firstOffset, epochs }
+    const lineage = { epochs: this.epochs[partition] ?? [] }
+    return { records, nextOffset: start + records.length, endOffset, firstOffset, lineage }
   }
 }
 

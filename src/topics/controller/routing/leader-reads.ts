@@ -18,7 +18,7 @@ export async function readAsLeader(
   groups: PartitionGroups,
   { groupId, read, roomBytes }: LeaderRead,
   signal: CancelSignal,
-): Promise<Omit<ReadResponse, 'epochs'>> {
+): Promise<ReadResponse> {
   const { waitMs, maxRecords, maxBytes, earliest } = read
   if (needsConfirmation(groups, groupId)) await groups.confirmLeadership(groupId, { signal })
   const { firstOffset = 0, endOffset = 0 } = groups.status(groupId) ?? {}
