@@ -251,7 +251,9 @@ export class Checkup {
         this.#isOutage = true
         if (isNews) onOutage()
       } else if (reason !== undefined && (isDue || cause === 'rejected')) {
-        return onFailure(mayRetreat() ? cause : 'change', reason)
+        // Its witnesses may have left before the outage is over, so one comparison proves nothing.
+        const found = cause === 'unknown' && this.#isOutage ? 'doubtful' : cause
+        return onFailure(mayRetreat() ? found : 'change', reason)
       }
     }
   }

@@ -72,6 +72,14 @@ const seeded = [
     103282,
     '2 ready eager: set ax oom, sleep 1, set ab good, sleep 1, set ax hang, compact, sleep 35, finish 1',
   ],
+  [
+    104487,
+    '2 ready min-ready slow brutal young flaky: set b good, sleep 2, database 70, set x crash',
+  ],
+  [
+    104487,
+    '2 ready min-ready slow brutal young flaky: set b good, database 70, sleep 35, set x crash',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

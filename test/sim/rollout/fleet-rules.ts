@@ -59,7 +59,7 @@ function looksBroken({ setup }: Ledger, { pod, life, startMs }: Run): boolean {
 }
 
 /** In a fleet that was stopped, a start joins one that is under way, or whose lease is. */
-function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
+export function seemsToJoin(ledger: Ledger, { id, startMs }: Run): boolean {
   const { runs, setup } = ledger
   const storedMs = ledger.storedAt(startMs).atMs
   const isKilled = ({ ending }: Run) =>

@@ -1,5 +1,6 @@
 // The rules about a program's first minute with a change, checked once a run is over.
 
+import { seemsToJoin } from './fleet-rules.js'
 import { describe, hasFailed, type Ledger, leaseMs, type Run, seconds } from './ledger.js'
 
 /** The most that it takes to give up an unhealthy program, if another one is being compared first. */
@@ -46,7 +47,8 @@ function checkRepeat(ledger: Ledger, run: Run): void {
       each.startMs > sinceMs &&
       each.endMs + leaseMs < startMs &&
       hasFailed(each) &&
-      ledger.hasFallback(each.pod, each.startMs),
+      ledger.hasFallback(each.pod, each.startMs) &&
+      !seemsToJoin(ledger, each),
   )
   if (failures.length < 2 || !ledger.hasFallback(pod, startMs)) return
   if (ledger.disturbancesIn(sinceMs, startMs).some(({ kind }) => kind !== 'arrival')) return
