@@ -35,6 +35,17 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason: 'It compares all of standard error, where the wait now also shows its progress.',
     })),
     {
+      file: 'cli/commands/backup/recover-access.slow.test.ts',
+      test: 'recover names what a snapshot does to access',
+      reason: 'It compares a whole JSON object, which has gained a field and a note.',
+    },
+    {
+      file: 'cli/commands/run/rollout.slow.test.ts',
+      test: 'three of four programs answer',
+      hangs: true,
+      reason: 'It counts the private keys of a rollout, which now keeps two more for a minute.',
+    },
+    {
       file: 'cli/commands/run/supervisor.test.ts',
       reason: 'It builds private classes around a fake, and their files have been rewritten.',
     },
