@@ -64,12 +64,14 @@ export const steps: Record<string, Step> = {
   blip: step(2, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.blip()),
   /** For that long, all probes fail. The liveness probe does not need the database. */
   database: step(4, ['seconds'], ({ fleet }, seconds) => {
-    if (fleet.setup.has('ready')) fleet.ledger.disturb('database', undefined, Number(seconds) * 1000)
+    if (fleet.setup.has('ready'))
+      fleet.ledger.disturb('database', undefined, Number(seconds) * 1000)
   }),
   /** One program that is past its first minute fails its probes for that long, or until it is stopped. */
   ail: step(2, ['pod', 'seconds'], ({ fleet }, which, seconds) => {
     const { program } = fleet.pod(which)
-    if (program && fleet.ledger.servedMs(program.run) >= provenMs) program.ail(Number(seconds) * 1000)
+    if (program && fleet.ledger.servedMs(program.run) >= provenMs)
+      program.ail(Number(seconds) * 1000)
   }),
   /** The new pod has no cache. */
   replace: step(4, ['pod'], ({ fleet }, which) => {
