@@ -52,6 +52,13 @@ test('the README leads to the index, and the index to every page of the manual',
   expect(manual.filter((page) => !linked.includes(page))).toEqual([])
 })
 
+test('each link in the index has the title of its page', () => {
+  const links = [...read('docs/README.md').matchAll(/^- \[(.*)\]\((.*)\)$/gm)]
+  const titles = links.map(([, , path]) => /^# (.*)/m.exec(read(join('docs', path)))?.[1])
+  expect(links.map(([, text]) => text)).toEqual(titles)
+  expect(links.length).toBeGreaterThan(14)
+})
+
 test('the README is under 10 KB', () => {
   expect(Buffer.byteLength(read('README.md'))).toBeLessThan(10_000)
 })

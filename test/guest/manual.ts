@@ -1,8 +1,9 @@
 import { codeBlocks } from '../compat/docs/manual.js'
 
-/** Returns the only code block of a page under `docs/` that matches. */
-export async function block(page: string, pattern: RegExp): Promise<string> {
-  const found = (await codeBlocks(`docs/${page}.md`)).filter(({ code }) => pattern.test(code))
+/** Returns the only code block that matches on the given pages under `docs/`. */
+export async function block(page: string | string[], pattern: RegExp): Promise<string> {
+  const blocks = await Promise.all([page].flat().map((each) => codeBlocks(`docs/${each}.md`)))
+  const found = blocks.flat().filter(({ code }) => pattern.test(code))
   if (found.length !== 1) throw new Error(`${page} has ${found.length} blocks with ${pattern}`)
   return found[0].code
 }

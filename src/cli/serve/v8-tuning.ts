@@ -21,6 +21,8 @@ const earlyOptimization = [
 /**
  * V8 counts new buffers against the old generation's limit, which can be as little as 8 MiB above a
  * small heap. Large responses then cause full collections where a scavenge would free them.
+ * Tighter limits save up to 15% of the memory, but raise the update p99 by a quarter or more, and
+ * a growth factor of 1 violates a debug assertion in V8.
  */
 const steadyHeapGrowth = '--heap-growing-percent=200'
 /**

@@ -10,7 +10,7 @@ import { StartedProcess } from '../../support/started-process.js'
 import { waitFor } from '../../support/wait-for.js'
 import { linkPackage } from './manual.js'
 
-const guide = (pattern: RegExp) => block('guides/configuration', pattern)
+const guide = (pattern: RegExp) => block(['guides/configuration', 'guides/rollouts'], pattern)
 
 /** @param folder the environment's folder under each prefix, if it has one */
 async function openShop(folder: string) {

@@ -28,7 +28,8 @@ const blocksNotRun = {
     'docker build',
     'npm install git+',
   ],
-  'docs/guides/configuration.md': ['metastore put edge/nginx.conf', 'metastore instances'],
+  'docs/guides/configuration.md': ['metastore put edge/nginx.conf'],
+  'docs/guides/rollouts.md': ['metastore instances'],
   'docs/guides/import-export.md': ['consul kv export'],
 }
 /** The first starts the server for every page below; the second is what CI runs. */
@@ -158,8 +159,8 @@ describe('the manual', () => {
   )
 
   test('starts the README with the commands to install, run and test', async () => {
-    const [first] = await codeBlocks('README.md')
-    expect(first.code.trimEnd().split('\n')).toEqual(readmeCommands)
+    const blocks = (await codeBlocks('README.md')).slice(0, 2)
+    expect(blocks.map(({ code }) => code.trimEnd())).toEqual(readmeCommands)
   })
 })
 
