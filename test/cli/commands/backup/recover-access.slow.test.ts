@@ -66,7 +66,12 @@ test('recover names what a snapshot does to access, and --keep-access prevents i
     comparedWith: 'the local data',
     kept: true,
     unread: [],
-    notes: [expect.stringContaining('are kept'), 'authentication stays on'],
+    droppedUsers: ['former'],
+    notes: [
+      expect.stringContaining('are kept'),
+      'authentication stays on',
+      expect.stringContaining('dropped: "former"'),
+    ],
   })
   await using member = await startMember({ engine: 'level', dataDirectory, flags })
   endpoint = member.endpoint
