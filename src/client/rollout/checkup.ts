@@ -251,8 +251,9 @@ export class Checkup {
         this.#isOutage = true
         if (isNews) onOutage()
       } else if (reason !== undefined && (isDue || cause === 'rejected')) {
-        // Its witnesses may have left before the outage is over, so one comparison proves nothing.
-        const found = cause === 'unknown' && this.#isOutage ? 'doubtful' : cause
+        // The outage may not be over, so neither one comparison nor another change's failure proves anything.
+        const isWeak = cause === 'unknown' || (cause === 'rejected' && !this.#isReady)
+        const found = isWeak && this.#isOutage ? 'doubtful' : cause
         return onFailure(mayRetreat() ? found : 'change', reason)
       }
     }

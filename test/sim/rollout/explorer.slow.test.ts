@@ -80,6 +80,7 @@ const seeded = [
     104487,
     '2 ready min-ready slow brutal young flaky: set b good, database 70, sleep 35, set x crash',
   ],
+  [202598, '18 ready: set a sick, finish 1, sleep 5, set ab sick'],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

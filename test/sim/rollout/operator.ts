@@ -82,9 +82,9 @@ export class Operator {
       const bad = badKeys(ledger.stored.values, fleet.version)
       if (bad.length === 0) break
       const result = await clock.complete(this.wait(50_000), 120_000)
-      // The pause before a second attempt can look like a settled fleet.
+      // A second attempt, or the pause before it, can look like a settled fleet.
       const isTrying = ledger.runs.some(
-        ({ id, startMs }) => id === ledger.stored.id && startMs >= result.fromMs,
+        ({ id, endMs }) => id === ledger.stored.id && endMs >= result.fromMs,
       )
       if (isTrying && result.exitCode === 0 && undos === 0) continue
       // Instances that have nothing else keep trying, and may be ready for a while.

@@ -131,11 +131,7 @@ export function causeOfLapse(
   state: SettingsState,
   { up, down, isRetreating }: Witnesses,
 ): Cause {
-  // The failure of a later change says nothing against one that an outage has kept from becoming ready.
-  const isSpared = state.revision < (record.failure?.revision ?? 0)
-  const hasFailed = candidateAt(record, state)
-    ? verdictOn(record, state)
-    : isInDoubt(record, state) && !isSpared
+  const hasFailed = candidateAt(record, state) ? verdictOn(record, state) : isInDoubt(record, state)
   if (hasFailed) return 'rejected'
   if (up > down) return 'change'
   if (down > 0) return 'outage'
