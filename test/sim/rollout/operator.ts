@@ -11,7 +11,7 @@ import { prepareAtomicWrite } from '../../../src/transfer/index.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
 import type { Fleet } from './fleet.js'
-import { hasFailed, provenMs, type Run } from './ledger.js'
+import { hasFailed, leaseMs, provenMs, type Run } from './ledger.js'
 import type { User } from './server.js'
 import { badKeys, reportPrefix } from './values.js'
 import { checkBlockedWait, checkUndo, checkWait, type WaitResult } from './wait-rules.js'
@@ -84,7 +84,7 @@ export class Operator {
       const result = await clock.complete(this.wait(50_000), 120_000)
       // A second attempt, or the pause before it, can look like a settled fleet.
       const isTrying = ledger.runs.some(
-        ({ id, endMs }) => id === ledger.stored.id && endMs >= result.fromMs,
+        ({ id, endMs }) => id === ledger.stored.id && endMs + leaseMs >= result.fromMs,
       )
       if (isTrying && result.exitCode === 0 && undos === 0) continue
       // Instances that have nothing else keep trying, and may be ready for a while.
