@@ -28,7 +28,7 @@ const blocksNotRun = {
     'docker build',
     'npm install git+',
   ],
-  'docs/guides/configuration.md': ['metastore put edge/nginx.conf'],
+  'docs/guides/configuration.md': ['metastore put edge/nginx.conf', 'metastore instances'],
   'docs/guides/rollouts.md': ['metastore instances'],
   'docs/guides/import-export.md': ['consul kv export'],
 }

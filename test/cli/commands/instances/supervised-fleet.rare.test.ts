@@ -28,8 +28,7 @@ setTimeout(() => server.listen(PORT, '127.0.0.1'), MODE === 'hang' ? 1e9 : 1000)
 `
 
 async function startFleet() {
-  const pages = ['docs/guides/configuration.md', 'docs/guides/rollouts.md']
-  const blocks = (await Promise.all(pages.map(codeBlocks))).flat().map(({ code }) => code.trim())
+  const blocks = (await codeBlocks('docs/guides/configuration.md')).map(({ code }) => code.trim())
   const guide = (start) => blocks.find((code) => code.startsWith(start))
   const command = guide('metastore run')
     .replace('--typed', '--prefix shop/secrets/ --typed')
