@@ -1,6 +1,6 @@
 // Finds the revision of the change that made the settings what they are. They may be read much later.
 
-import { hasCode } from '../../base/errors/errors.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
 import type { RangeRequest } from '../../wire/index.js'
 import type { KeyRange } from '../keys.js'
 import { type SettingsState, stateOf } from '../rollout/state/instance-report.js'
@@ -19,6 +19,12 @@ export interface ChangeSearch {
 /** The revision by which messages name a snapshot. */
 export function changeRevisionOf(snapshot: PrefixSnapshot): number {
   return snapshot.changedAt ?? lastPutOf(stateOf(snapshot))
+}
+
+/** The warning for earlier values that an instance cannot return to. */
+export function unusableFallbackWarning(snapshot: PrefixSnapshot, error: unknown): string {
+  const source = snapshot.fromCache ? 'the cache file' : `revision ${changeRevisionOf(snapshot)}`
+  return `${source} cannot serve as a fallback: ${messageOf(error)}`
 }
 
 /** Without keys, it returns the revision of the read. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { quote } from '../../base/encoding/quoting.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { emptyPrefixWarning } from '../../transfer/keys/index.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
@@ -11,7 +11,7 @@ import { type Identity, objectionOf, Reporter } from '../rollout/reporter.js'
 import { type StandardSchema, type Validator, validatorOf } from '../schema.js'
 import { checkOptions, textBytes, UnreadableValueError } from '../values.js'
 import { ChangeAttempt } from './change-attempt.js'
-import { changeRevisionOf } from './change-revision.js'
+import { changeRevisionOf, unusableFallbackWarning } from './change-revision.js'
 import { type ConfigHost, processHost } from './config-host.js'
 import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
 import { expandedSettings } from './expanded-settings.js'
@@ -252,10 +252,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       isSame: (a, b) => isDeepStrictEqual(a.input, b.input),
       fallbackOf: (snapshot) =>
         this.#validated(snapshot, this.#staged).catch((error: unknown) => {
-          const source = snapshot.fromCache
-            ? 'the cache file'
-            : `revision ${changeRevisionOf(snapshot)}`
-          host.warn(`${source} cannot serve as a fallback: ${messageOf(error)}`)
+          host.warn(unusableFallbackWarning(snapshot, error))
           return undefined
         }),
       value: () => this.value,

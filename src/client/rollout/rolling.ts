@@ -9,11 +9,9 @@ import type { Identity } from './reporter.js'
 import { Retreat } from './retreat.js'
 import type { Turn } from './rollout.js'
 import { stateOf } from './state/instance-report.js'
+import { startSlackMs } from './state/rollout-machine.js'
 import type { Attempt, Candidate } from './state/rollout-record.js'
 import { TurnWaiter, type WaiterOptions } from './turn-waiter.js'
-
-/** By how much a start may be slower than the last one before it looks stuck. */
-const slackMs = 1000
 
 export interface RollingOptions<Values> extends FallbackOptions<Values>, WaiterOptions<Values> {
   readonly clock: Clock
@@ -348,7 +346,7 @@ export class Rolling<Values extends object> {
   /** How long a start may take before it looks stuck, as far as this process has seen. */
   #usualMs(): number {
     const times = this.alternatives.flatMap((each) => this.#startTimes.get(each) ?? [])
-    return times.length > 0 ? Math.min(...times) + slackMs : 0
+    return times.length > 0 ? Math.min(...times) + startSlackMs : 0
   }
 
   #isUnproven(values: Values): boolean {

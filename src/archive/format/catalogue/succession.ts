@@ -83,10 +83,9 @@ function earliestStartMs(timeline: Timeline, all: readonly Timeline[]): number {
   const { lineage, periods } = timeline
   // Retention leaves two bases, so a single one is the first.
   const mayBeTrimmed = periods.flatMap(({ bases }) => bases).length > 1
-  const parent = mayBeTrimmed ? all.find((each) => unforkedId(each) === lineage?.parent) : undefined
-  const recordedMs = lineage?.startMs ?? (parent?.end.timeMs ?? Infinity) + 1
-  // If it began with a clock that was ahead, the correction shows when it was already running.
   const afterMs = all.find((each) => unforkedId(each) === lineage?.parent)?.end.timeMs ?? Infinity
+  const recordedMs = lineage?.startMs ?? (mayBeTrimmed ? afterMs + 1 : Infinity)
+  // If it began with a clock that was ahead, the correction shows when it was already running.
   return timeline.stretches
     .flatMap(({ stepsBack }) => stepsBack)
     .filter(({ timeMs }) => timeMs > afterMs)

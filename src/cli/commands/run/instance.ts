@@ -1,7 +1,10 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
-import { changeRevisionOf } from '../../../client/config/change-revision.js'
+import {
+  changeRevisionOf,
+  unusableFallbackWarning,
+} from '../../../client/config/change-revision.js'
 import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
@@ -235,10 +238,7 @@ function environmentsOf(
     try {
       return environmentOf(snapshot)
     } catch (error) {
-      const source = snapshot.fromCache
-        ? 'the cache file'
-        : `revision ${changeRevisionOf(snapshot)}`
-      warn(`${source} cannot serve as a fallback: ${messageOf(error)}`)
+      warn(unusableFallbackWarning(snapshot, error))
       return undefined
     }
   }

@@ -19,8 +19,8 @@ import {
 
 /** This many unfinished attempts in a row reject a change. */
 const maxUnfinished = 2
-/** By how much a start may be slower than the first one before it looks stuck. */
-const slackMs = 1000
+/** By how much a start may be slower than an earlier one before it looks stuck. */
+export const startSlackMs = 1000
 
 /** What an instance has found out about a state. A *retrial* began although it was rejected. */
 export type RolloutEvent =
@@ -313,7 +313,7 @@ function stopped(
 ): RolloutRecord {
   const others = attempts.filter(({ id }) => id !== attempt.id)
   const isStuck =
-    readyMs === undefined ? others.length < attempts.length : afterMs > readyMs + slackMs
+    readyMs === undefined ? others.length < attempts.length : afterMs > readyMs + startSlackMs
   return withAttempts(record, () =>
     isStuck ? [...others, { ...attempt, phase: 'stopped' }] : others,
   )
