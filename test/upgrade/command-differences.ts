@@ -14,7 +14,7 @@ const reworded = (line: RegExp, from: string | RegExp, to: string): Difference =
 })
 
 /**
- * Every known difference between a release's output and today's; old-upgrades.md lists them for
+ * Every known difference between a release's output and today's; OLD-UPGRADES.md lists them for
  * users. Output is frozen, so add one only for a wrong result that was corrected.
  */
 const differences: readonly Difference[] = [

@@ -8,7 +8,7 @@ import { releases } from './releases.js'
 
 /**
  * Checks that no type can pass for all releases, by the first version whose programs must pass
- * them. "TypeScript programs" in old-upgrades.md describes each.
+ * them. "TypeScript programs" in OLD-UPGRADES.md describes each.
  */
 const documented: Record<string, RegExp[]> = {
   '0.1.1': [

@@ -16,7 +16,7 @@ const renamed: Readonly<Record<string, string>> = { hasPage: 'hasWebUi' }
 /** The fields of deprecated flags, and one that no flag could set. */
 const retired = /^((rangeCache|rangeCacheFile|keyFacts)Bytes|ioThreadsAlwaysActive|replaceAfterMs)$/
 
-/** What old-upgrades.md lists as changed in 0.3.0. It cannot be undone without breaking 0.3.0. */
+/** What OLD-UPGRADES.md lists as changed in 0.3.0. It cannot be undone without breaking 0.3.0. */
 function changedIn030(path: string, was: unknown, now: unknown, set: string, warnings: string) {
   if (path === 'rowCacheBytes') return now === null && !/row.cache.bytes/i.test(set)
   if (path === 'corruptionChecks.compactionMs') return /compact.hash.check.enabled/i.test(set)
