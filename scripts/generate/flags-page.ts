@@ -5,6 +5,7 @@ import { ignoredFlagNames, unsupportedFlags } from '../../src/member/configurati
 import { gateFlags, renamedFlags } from '../../src/member/configuration/old-names.js'
 import type { Setting } from '../../src/member/configuration/settings/setting.js'
 import { settingNames, settings } from '../../src/member/configuration/settings/settings.js'
+import { jsonFields } from './json-fields.js'
 
 /** Relative to the project root. */
 export const flagsPagePath = 'docs/reference/flags.md'
@@ -142,12 +143,14 @@ function connectionSection(): string[] {
 
 function commandSections(): string[] {
   return commandTree().commands.flatMap((group) =>
-    allCommands(group).flatMap((command) => [
-      command === group
-        ? `## metastore ${group.name()}`
-        : `### metastore ${group.name()} ${command.name()}`,
-      ...commandHelp(command),
-    ]),
+    allCommands(group).flatMap((command) => {
+      const name = command === group ? group.name() : `${group.name()} ${command.name()}`
+      return [
+        `${command === group ? '##' : '###'} metastore ${name}`,
+        ...commandHelp(command),
+        ...(name in jsonFields ? [`\`--json\` prints ${jsonFields[name]}.`] : []),
+      ]
+    }),
   )
 }
 
