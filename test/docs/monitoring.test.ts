@@ -20,7 +20,7 @@ test('every problem has an alert with its severity and remedy', () => {
 
 test('the manual lists every problem and every other alert', () => {
   const page = read('docs/operations/monitor.md')
-  const [, section = ''] = page.split(/^## (?:Problems|Scrape metrics)$/m)
+  const [, section = ''] = page.split(/^## Problems$/m)
   const listed = (section.match(/^\| [*`][^|]+/gm) ?? []).flatMap((cell) => cell.match(/[\w-]+/g))
   expect(listed.sort()).toEqual(Object.keys(problemKinds).sort())
   const others = alertRules.filter(({ labels }) => labels.problem === undefined)
