@@ -60,8 +60,8 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: .releases
-          # Jobs build different releases, and a key is saved only once. Both scripts have a job named upgrade.
-          key: releases-${{ github.workflow }}-${{ matrix.job }}-${{ hashFiles('test/upgrade/releases.json') }}
+          # Jobs build different releases, and a key is saved only once.
+          key: releases-${{ matrix.job }}-${{ hashFiles('test/upgrade/releases.json') }}
       - run: ${{ inputs.command || '.ci/run' }} ${{ matrix.job }}
 
   macos:

@@ -62,7 +62,7 @@ export class RecordedDisk implements AsyncDisposable {
   /** Syncs of the paths that match `skipped`, relative to the mount point, do nothing. */
   static async create(sizeMebibytes: number, skipped?: RegExp): Promise<RecordedDisk> {
     if (process.env.POWER_LOSS_NAMESPACE === undefined) {
-      throw new Error('run this suite with "npm run test:power-loss"')
+      throw new Error('run this suite with "test/power-loss/run"')
     }
     const { path: scratch } = await temporaryFolder('power')
     await run('mount', ['-t', 'tmpfs', 'none', scratch])

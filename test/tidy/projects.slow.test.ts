@@ -7,16 +7,16 @@ import { listFiles, projectRoot } from './source-tree.js'
 const read = (path: string) => readFileSync(join(projectRoot, path), 'utf8')
 const { scripts } = JSON.parse(read('package.json'))
 
-/** Appends what the command runs indirectly: an npm script, or a file that starts Vitest. */
+/** Appends what the command runs indirectly: `npm test`, or a file that starts Vitest. */
 function expanded(command: string): string {
-  const script = /npm run (\S+?)['\s]/.exec(command)?.[1]
-  if (command.includes('.ci/readme-commands')) return read('scripts/test.js').replace(/[',]/g, '')
-  if (script === 'test:power-loss') return `${command} ${read(scripts[script])}`
-  return script === undefined ? command : `${command} ${scripts[script]}`
+  if (command.includes('.ci/readme-commands')) return scripts.test
+  const powerLoss = 'test/power-loss/run'
+  return command.includes(powerLoss) ? `${command} ${read(powerLoss)}` : command
 }
 
 const jobsOf = (script: string) =>
   (read(script).match(/^\w*job .*/gm) ?? []).map((command) => ({
+    name: command.split(' ')[1],
     projects: [...expanded(command).matchAll(/--project ([\w-]+)/g)].map(([, name]) => name),
     filters: command.match(/[\w.-]+\.test\.ts/g) ?? [''],
   }))
@@ -24,6 +24,11 @@ const jobsOf = (script: string) =>
 const extendedJobs = jobsOf('.ci/extended')
 const allJobs = [...jobsOf('.ci/run'), ...extendedJobs]
 const jobsFor = (file: string) => (file.endsWith('.rare.test.ts') ? extendedJobs : allJobs)
+
+test('no two CI jobs have the same name', () => {
+  const names = allJobs.map(({ name }) => name)
+  expect(names).toEqual([...new Set(names)])
+})
 
 test('every test file belongs to one project, and a CI job runs it there', () => {
   const words = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json']

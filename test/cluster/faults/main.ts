@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util'
 import { runFaults } from './run.js'
 
-const usage = `Usage: npm run test:cluster -- [options]
+const usage = `Usage: npm run test:cluster-faults -- [options]
 
 Injects faults into a real cluster under load and checks what clients and watchers observe. Faults include kills,
 pauses, partitions, restarts, upgrades, membership changes, full disks, and floods of idle connections under a low file

@@ -4,7 +4,7 @@ import { runFaults } from './run.js'
 /** Injects faults for 20 s, and returns the number of operations. A failure says how to repeat it. */
 export async function shortRun(members: number): Promise<number> {
   const seed = chosenSeed ?? Math.floor(Math.random() * 1_000_000)
-  const lines = [`npm run test:cluster -- --members ${members} --seed ${seed}`]
+  const lines = [`npm run test:cluster-faults -- --members ${members} --seed ${seed}`]
   const log = (text: string) => void lines.push(text)
   const run = runFaults({ members, durationMs: 20_000, seed, only: [''], log })
   const { operations } = await run.catch((cause: unknown) => {

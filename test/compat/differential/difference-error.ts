@@ -36,12 +36,12 @@ export class DifferenceError extends Error {
 }
 
 function replay({ seed, operationNumber, side }: Place): string {
-  if (seed === undefined) return 'npm run test:compat -- corner-cases.test.ts'
+  if (seed === undefined) return 'npm run test:project compat -- corner-cases.test.ts'
   const settings = { ENGINE: side, SEED: seed, OPERATIONS: operationNumber }
   const variables = Object.entries(settings).map(
     ([name, value]) => `METASTORE_DIFFERENTIAL_${name}=${value}`,
   )
-  return [...variables, 'npm run test:compat -- differential.test.ts'].join(' ')
+  return [...variables, 'npm run test:project compat -- differential.test.ts'].join(' ')
 }
 
 function describe(operation: Operation): string {

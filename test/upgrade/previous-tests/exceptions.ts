@@ -45,10 +45,6 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       hangs: true,
       reason: 'It counts the private keys of a rollout, which now keeps two more for a minute.',
     },
-    {
-      file: 'cli/commands/run/supervisor.test.ts',
-      reason: 'It builds private classes around a fake, and their files have been rewritten.',
-    },
   ],
 }
 

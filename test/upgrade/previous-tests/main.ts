@@ -17,6 +17,7 @@ import { builtRelease } from '../released-builds.js'
 import { releases } from '../releases.js'
 import { exceptions, fixtureSources } from './exceptions.js'
 import { forwardMovedSources } from './moved-sources.js'
+import { privateTests } from './private-tests.js'
 import { repeatedTests } from './repeated-tests.js'
 import { type Failure, problemsOf } from './verdict.js'
 
@@ -40,17 +41,23 @@ async function mixedCheckout(released: string): Promise<string> {
   return folder
 }
 
-/** Removes the tests that other jobs run from the mixed checkout. Returns how many files it removed. */
-function omitRepeatedTests(checkout: string): number {
+/**
+ * Removes the tests of private code from the mixed checkout, and in `.ci/run` those that other jobs
+ * run. Returns how many files it removed.
+ */
+function omitTests(checkout: string): number {
   const code = /\.([cm]?js|tsx?)$/
-  const released = readdirSync(join(checkout, 'test'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => code.test(name))
-    .map((name) => [`test/${name}`, readFileSync(join(checkout, 'test', name), 'utf8')] as const)
-  const repeated = repeatedTests(new Map(released), readSources('test', code)).filter((path) =>
+  const released = new Map(
+    readdirSync(join(checkout, 'test'), { recursive: true, encoding: 'utf8' })
+      .filter((name) => code.test(name))
+      .map((name) => [`test/${name}`, readFileSync(join(checkout, 'test', name), 'utf8')]),
+  )
+  const repeated = coreOnly ? repeatedTests(released, readSources('test', code)) : []
+  const omitted = [...new Set([...privateTests(released), ...repeated])].filter((path) =>
     publicSuites.some((suite) => path.startsWith(suite)),
   )
-  for (const path of repeated) rmSync(join(checkout, path))
-  return repeated.length
+  for (const path of omitted) rmSync(join(checkout, path))
+  return omitted.length
 }
 
 function failuresOf(module: TestModule): Failure[] {
@@ -67,7 +74,7 @@ function failuresOf(module: TestModule): Failure[] {
 
 const [{ commit, version }] = releases.slice(-1)
 const checkout = await mixedCheckout(await builtRelease(commit))
-const omitted = coreOnly ? omitRepeatedTests(checkout) : 0
+const omitted = omitTests(checkout)
 process.chdir(checkout)
 // A rare test that has changed must run too.
 process.env.METASTORE_TEST_SCOPE = 'all'
@@ -92,5 +99,5 @@ const problems = [
 ]
 for (const problem of problems) console.error(problem)
 console.log(`The tests of ${version}, with ${expected.length} exceptions:`)
-console.log(`${passed} passed, ${problems.length} failed, ${omitted} unchanged files omitted`)
+console.log(`${passed} passed, ${problems.length} failed, ${omitted} files omitted`)
 process.exit(passed + omitted > 0 && problems.length === 0 ? 0 : 1)
