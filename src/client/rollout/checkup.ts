@@ -54,8 +54,8 @@ export class Checkup {
   #isOutage = false
   /** The failed probes in a row. It is undefined before the first result, and while none are run. */
   #failures: number | undefined
-  /** When the last failed probe began. */
-  #failedAtMs: number
+  /** When the last two failed probes began. */
+  #failedAtMs: { readonly last: number; readonly previous: number }
   #probeMs = 0
   #passedAfterMs: number | undefined
   /** Why the start is overdue. */
@@ -64,7 +64,7 @@ export class Checkup {
   constructor(options: CheckupOptions) {
     this.#options = options
     this.#startedMs = options.clock.nowMs()
-    this.#failedAtMs = this.#startedMs
+    this.#failedAtMs = { last: this.#startedMs, previous: this.#startedMs }
     this.#beginProbation()
   }
 
@@ -206,7 +206,7 @@ export class Checkup {
 
   #failed(startMs: number, error: ProbeError): void {
     this.#failures = (this.#failures ?? 0) + 1
-    this.#failedAtMs = startMs
+    this.#failedAtMs = { last: startMs, previous: this.#failedAtMs.last }
     if (!this.#isReady || !this.isOnTrial) return
     if (this.#failures === 1) this.#judge(startMs + sustainedMs)
     if (this.#failures === lapseFailures) this.#options.onLapse(error)
@@ -237,14 +237,17 @@ export class Checkup {
       if (!this.#isReady) return this.#overdue
       return (this.#failures ?? 0) >= lapseFailures ? lapseReason : undefined
     }
+    // Another instance's retreat may end because an outage does, so it takes a new lapse to follow it.
+    let retreatEndMs = 0
     for (; !signal.aborted; await pause(clock, lookPauseMs, signal)) {
       if (this.#failures === 0 || (this.#overdue === undefined && this.ageMs < lookPauseMs))
         continue
       const reason = reasonOf()
-      const isDue = reason !== undefined && this.#failedAtMs >= dueMs
+      const { last, previous } = this.#failedAtMs
+      const isDue = reason !== undefined && last >= dueMs && previous >= retreatEndMs
       const cause = await rollout.causeOfLapse(source(), isDue && mayRetreat(), signal)
       if (signal.aborted) return
-      if (cause === 'pending') dueMs = Math.max(dueMs, clock.nowMs() + lookPauseMs)
+      if (cause === 'pending') retreatEndMs = clock.nowMs() + lookPauseMs
       else if (cause === 'outage') {
         dueMs = clock.nowMs() + patienceMs
         const isNews = !this.#isOutage

@@ -66,8 +66,12 @@ export class FallbackList<Values> {
     }, this.#watch)
   }
 
-  /** A program is ready with these values. */
-  add(values: Values): void {
+  /**
+   * A program is ready with these values.
+   * @param spare what to return to if the list is empty, so that they are on trial like any others
+   */
+  add(values: Values, spare?: Values): void {
+    if (spare && this.#list.length === 0) this.#list = [spare]
     const earlier = this.isGood(values) ? [] : this.otherThan(values)
     this.#list = newestAndOldest([values, ...earlier], maxFallbacks)
   }

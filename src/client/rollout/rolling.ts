@@ -37,6 +37,8 @@ interface Run<Values> {
   readonly isRetrial: boolean
   /** The values from which it has returned to a fallback. */
   readonly left?: Values
+  /** The fallback whose failure has led to this trial. That may have been an accident. */
+  readonly spare?: Values
   /** Set once the program has started. */
   checkup?: Checkup
   readyAfterMs?: number
@@ -204,7 +206,7 @@ export class Rolling<Values extends object> {
     this.#isStranded = false
     this.#turn?.end()
     this.#turn = undefined
-    this.#fallbacks.add(values)
+    this.#fallbacks.add(values, run.spare)
     checkup?.ready()
     this.#fallbacks.writeCache()
     if (isFirst && checkup?.isOnTrial) run.withdraw = rollout.keepOpen(sourceOf(values))
@@ -251,6 +253,7 @@ export class Rolling<Values extends object> {
     this.#skipped = undefined
     return this.#replaceRun({
       values: skipped.values,
+      spare: run.values,
       isTrial: true,
       isRetrial: skipped.isRejected,
     })
