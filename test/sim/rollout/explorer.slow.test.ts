@@ -62,6 +62,10 @@ const scenarios = [
   '5 ready min-ready: set a hang, sleep 1, database 5, set ax good',
   '1 ready slow eager flaky: set b hang',
   '1 ready min-ready uncached node: set y good, batches 35, sleep 6, database 35',
+  '2 ready creeping: set a sick, sleep 80, term 0, sleep 8, crash 0',
+  '2 ready slow creeping: set a sick, sleep 120, term 0, sleep 5, crash 0',
+  '2 ready slow creeping: set a sick, sleep 1, term 1, sleep 3, crash 1',
+  '4 uncached young: set x good, sleep 25, outage 70, sleep 5, batches 2',
 ]
 
 /** These need the timing of their seed. */
@@ -81,6 +85,22 @@ const seeded = [
     '2 ready min-ready slow brutal young flaky: set b good, database 70, sleep 35, set x crash',
   ],
   [202598, '18 ready: set a sick, finish 1, sleep 5, set ab sick'],
+  [204275, '5 ready slow creeping: set a sick, sleep 8, batches 35, sleep 8, crash last'],
+  [301204, '4 ready eager: database 13, set x soon, sleep 70, batches 8, sleep 5, crash 2'],
+  [
+    301803,
+    '4 eager uncached young: set x good, sleep 25, outage 70, term last, sleep 5, batches 2',
+  ],
+  [302179, '17 ready min-ready uncached flaky: set b good, sleep 1, database 20, sleep 1, upgrade'],
+  [6, '8 ready min-ready uncached flaky: set b good, sleep 1, database 20, sleep 1, upgrade'],
+  [
+    303644,
+    '2 ready min-ready uncached young: set a good, sleep 35, database 13, kill 1, sleep 2, term 0',
+  ],
+  [
+    304002,
+    '20 slow node throwing: set y crash, sleep 70, replace 0, sleep 5, settle, batches 70, sleep 1, set a good',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {
@@ -95,6 +115,16 @@ test('the next instance may restart during a pause that outlasts a turn', async 
   const steps =
     '3 ready slow eager restricted: botch 13, set y good, sleep 1, set a hang, sleep 70, set x good, retry'
   expect((await runRolloutSeed(160_003, { steps })).failure).toBeUndefined()
+})
+
+test('one failed probe after an outage does not reject a change that has been ready', async () => {
+  const lines: string[] = []
+  const steps =
+    '3 ready min-ready young flaky: set x good, sleep 20, upgrade, sleep 3, database 8, sleep 2, scale 8'
+  const { failure } = await runRolloutSeed(203_838, { steps, note: (line) => lines.push(line) })
+  expect(failure).toBeUndefined()
+  expect(lines.filter((line) => line.includes('checking whether'))).toHaveLength(1)
+  expect(lines.filter((line) => line.includes('reject'))).toEqual([])
 })
 
 test.for(Array.from({ length: 80 }, (_, at) => at + 1))('seed %i passes', async (seed) => {

@@ -85,14 +85,25 @@ function seemsToWork({ runs, setup }: Ledger, { id, startMs }: Run): boolean {
   )
 }
 
+/** Whether a start that began after this exit was ready with the same values by then. */
+function isOvertaken({ runs }: Ledger, exit: Run, byMs: number): boolean {
+  return runs.some(
+    ({ id, startMs, readyMs }) => id === exit.id && startMs > exit.endMs && readyMs < byMs,
+  )
+}
+
 function checkAttempt(ledger: Ledger, run: Run): void {
   const { pod, startMs, behaviour } = run
   const failures = failuresBefore(ledger, run)
   const isEarly = behaviour === 'hang' || (behaviour === 'crash' && ledger.setup.seesReadiness)
+  // In an outage, a late exit comes before readiness, so a start that is ready lifts its rejection.
+  const isLifted = (exit: Run) =>
+    ledger.lacksDatabase(exit.startMs, exit.endMs) && isOvertaken(ledger, exit, startMs)
   const knownExit = failures.find(
     (each) =>
       each.ending === 'exited' &&
       each.endMs <= startMs &&
+      !isLifted(each) &&
       (each.life === run.life ||
         (each.endMs < startMs - newsMs &&
           !ledger.wasOffline(each.pod, each.startMs, each.endMs + newsMs) &&
@@ -117,11 +128,8 @@ function checkAttempt(ledger: Ledger, run: Run): void {
     }
   } else if (knownExit && knownExit.life !== run.life && pod.runs[0] === run) {
     const isCompacted = ledger.hasHistory(pod, 0) && !ledger.hasHistory(pod, startMs - newsMs)
-    const isLifted = ledger.runs.some(
-      ({ id, startMs: fromMs, readyMs }) =>
-        id === run.id && fromMs > knownExit.endMs && readyMs < startMs,
-    )
-    if (isCompacted && !isLifted && !run.life.log.some((line) => line.includes('compacted')))
+    const isMentioned = run.life.log.some((line) => line.includes('compacted'))
+    if (isCompacted && !isMentioned && !isOvertaken(ledger, knownExit, startMs))
       ledger.violate('rule 3, a start does not mention the compaction', describe(run))
   }
 }
@@ -173,6 +181,8 @@ function checkCapacity(ledger: Ledger): void {
     gapsOf(ledger, pod)
       .filter(({ after }) => after?.ending === 'stopped' && after.behaviour === 'good')
       .filter(({ fromMs }) => !ledger.lacksDatabase(fromMs - 1000, fromMs))
+      // A start that an outage has kept from passing any probe gets no traffic.
+      .filter(({ after }) => after.hasPassedProbe || !ledger.lacksDatabase(after.readyMs))
       .map(({ fromMs, toMs }) => {
         // Beside a new version, a rejection comes and goes, and a restarted instance takes no turn.
         const isMixed = ledger.podsAt(toMs).some(({ version }) => version > pod.version)

@@ -38,6 +38,7 @@ export interface Run {
   readonly life: { readonly fromMs: number; readonly log: string[] }
   readonly startMs: number
   readyMs: number
+  hasPassedProbe?: boolean
   /** When its values made it stop serving, although it kept running. */
   sickMs: number
   endMs: number

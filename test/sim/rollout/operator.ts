@@ -109,10 +109,20 @@ export class Operator {
         36_000,
       )
     if (!this.hasArrived()) await this.unblock()
-    const result = await clock.complete(this.wait(30_000))
+    const result = await this.lastWait()
     if (!this.hasArrived()) ledger.violate('rule 4, a good change never arrives', result.text)
     else if (result.exitCode !== 0) ledger.violate('rule 6, the last wait fails', result.text)
     await clock.complete(Promise.all(this.background), 300_000)
+  }
+
+  /** If faults have cut two first minutes short, only a full minute lifts that rejection. */
+  private async lastWait(): Promise<WaitResult> {
+    const { ledger, clock } = this.fleet
+    const result = await clock.complete(this.wait(30_000))
+    const isCutShort = result.text.includes('attempts ended before the program had stayed healthy')
+    if (!isCutShort || !ledger.mayLookBad(ledger.stored.atMs)) return result
+    await this.fleet.settle(provenMs)
+    return clock.complete(this.wait(30_000))
   }
 
   private hasArrived(): boolean {

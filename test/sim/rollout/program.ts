@@ -69,16 +69,22 @@ export class SimulatedProgram implements Program {
   passesProbe(): boolean {
     const nowMs = this.ledger.nowMs()
     if (nowMs < this.ailsUntilMs || this.ledger.lacksDatabase(nowMs)) return false
-    if (nowMs < this.blipMs) return this.isServing
-    this.blipMs = Infinity
-    return false
+    if (nowMs >= this.blipMs) {
+      this.blipMs = Infinity
+      return false
+    }
+    this.run.hasPassedProbe ||= this.isServing
+    return this.isServing
   }
 
   /** Exits with 0, if it has been ready with good values. */
   finish(): void {
     if (!this.isServing || !this.ledger.hasWorked(this.run)) return
-    // Its successor is no fault, so it excuses no rejection.
-    this.ledger.disturb('arrival', this.run.pod)
+    const { ledger, run } = this
+    const nowMs = ledger.nowMs()
+    // Its successor is no fault. But as with any stop, an attempt cannot be withdrawn while offline.
+    const isLost = ledger.wasOffline(run.pod, nowMs, nowMs) && !ledger.isProven(run, nowMs)
+    ledger.disturb(isLost ? 'signal' : 'arrival', run.pod)
     this.end('finished', 0)
   }
 

@@ -195,20 +195,24 @@ function isFirstFailureMoot(ledger: Ledger, change: Change): boolean {
   const isOverwritten = changes
     .slice(first + 1)
     .some(({ keys }) => keys.some((key) => suspects.includes(key)))
+  const lookedReady = ({ readyMs, startMs, endMs }: Run) =>
+    readyMs < Infinity || (!setup.has('ready') && endMs > startMs + 3000)
+  // Later values that fail only after readiness may have a fault of their own.
+  const failsLater =
+    !runs.some((run) => indexOf(run) === first && lookedReady(run)) &&
+    runs.some((run) => indexOf(run) > first && lookedReady(run) && hasFailed(run))
   const isOutrun = runs.some((run) => {
-    const lookedReady =
-      run.readyMs < Infinity || (!setup.has('ready') && run.endMs > run.startMs + 3000)
     const at = indexOf(run)
     // The report of a killed process still says that it runs.
     const lingerMs = ['fault', 'oom'].includes(run.ending) ? leaseMs : 0
     return (
-      lookedReady &&
+      lookedReady(run) &&
       at >= first &&
       changes[at].atMs < ledger.stored.atMs &&
       run.endMs + lingerMs > changes[at + 1].atMs
     )
   })
-  return isOverwritten || isOutrun
+  return isOverwritten || failsLater || isOutrun
 }
 
 /** The most pods that may have counted as current, with any settings stored during the wait. */
