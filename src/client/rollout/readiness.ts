@@ -69,7 +69,6 @@ export function readinessOf<Values>(options: ReadinessOptions<Values>): Readines
     const checkOverdue = (): void => {
       if (!hasTimedOut || isOverdue || readySinceMs !== undefined || grace || signal.aborted) return
       isOverdue = true
-      // The output may quote a value, so it goes only to the log.
       if (last !== undefined) report(describeFailure(last))
       onOverdue(problem)
     }
@@ -113,6 +112,7 @@ export function readinessOf<Values>(options: ReadinessOptions<Values>): Readines
   }
 }
 
-function describeFailure({ message, output }: ProbeError): string {
+/** The result may quote a value, so it belongs only in the log. */
+export function describeFailure({ message, output }: ProbeError): string {
   return [message, output].filter(Boolean).join(': ')
 }

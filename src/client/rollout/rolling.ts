@@ -1,21 +1,24 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Clock } from '../../base/time/clock.js'
 import { changeRevisionOf } from '../config/change-revision.js'
-import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
+import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { Checkup } from './checkup.js'
 import { FallbackList, type FallbackOptions } from './fallback-list.js'
-import type { Probe } from './readiness.js'
-import type { Identity } from './reporter.js'
+import { chooseFirstValues, type FirstValuesOptions } from './first-values.js'
+import { FleetNotes, type NotesOptions } from './fleet-notes.js'
+import { describeFailure, type Probe } from './readiness.js'
 import { Retreat } from './retreat.js'
 import type { Turn } from './rollout.js'
-import { stateOf } from './state/instance-report.js'
 import { startSlackMs } from './state/rollout-machine.js'
-import type { Attempt, Candidate } from './state/rollout-record.js'
+import type { Candidate } from './state/rollout-record.js'
 import { TurnWaiter, type WaiterOptions } from './turn-waiter.js'
 
-export interface RollingOptions<Values> extends FallbackOptions<Values>, WaiterOptions<Values> {
+export interface RollingOptions<Values>
+  extends FallbackOptions<Values>,
+    FirstValuesOptions<Values>,
+    NotesOptions<Values>,
+    WaiterOptions<Values> {
   readonly clock: Clock
-  readonly identity: Identity
   readonly probe: Probe<Values> | undefined
   /** See `patienceOf`. */
   readonly patienceMs: number
@@ -23,8 +26,6 @@ export interface RollingOptions<Values> extends FallbackOptions<Values>, WaiterO
   replace(next: Values | undefined): void
   /** {@link Rolling.mayInterrupt} may have changed. */
   onStalled(): void
-  /** Receives the reason for a start with rejected values, in the place of `report`. */
-  readonly onLastResort?: (message: string) => void
   /** The program has exited or become unhealthy after it was ready, or is healthy again. */
   onHealth(healthy: PrefixSnapshot | undefined): void
 }
@@ -49,28 +50,26 @@ interface Run<Values> {
   hasEnded?: boolean
 }
 
-/** What a rolling instance starts, what it falls back on, and what it tells the fleet. */
+/** Follows the starts of a rolling instance's program, and decides what comes after each. */
 export class Rolling<Values extends object> {
   readonly #options: RollingOptions<Values>
   readonly #fallbacks: FallbackList<Values>
+  readonly #notes: FleetNotes<Values>
   readonly #waiter: TurnWaiter<Values>
   /** The stored values that a start has passed over, which a new program version may need. */
   #skipped: { readonly values: Values; readonly isRejected: boolean } | undefined
   #run: Run<Values> = { values: {} as Values, isTrial: false, isRetrial: false }
-  #turn: Turn | undefined
   #hasTakenTurn = false
-  /** The record says that the last good values fail on this host. */
-  #isStranded = false
   #retreat: Retreat | undefined
   /** How long the program last took to pass its first probe with these values. */
   readonly #startTimes = new WeakMap<Values, number>()
-  #lapses = 0
   /** The probe that the readiness check must use. */
   readonly probe: Probe<Values> | undefined
 
   constructor(options: RollingOptions<Values>) {
     this.#options = options
     this.#fallbacks = new FallbackList(options)
+    this.#notes = new FleetNotes(options)
     this.#waiter = new TurnWaiter(options)
     this.probe =
       options.probe &&
@@ -93,40 +92,23 @@ export class Rolling<Values extends object> {
     cached: readonly PrefixSnapshot[],
     signal: CancelSignal,
   ): Promise<Values> {
-    const { rollout, sourceOf, report, onRejected } = this.#options
     this.#run = { values: offered, isTrial: isStored, isRetrial: false }
     if (!isStored) {
       await this.#fallbacks.adopt({ snapshots: cached, good: cached.at(-1) })
       return offered
     }
-    const stored = sourceOf(offered)
-    const known = await rollout.fallbacks(stored, cached, signal)
-    await this.#fallbacks.adopt(known)
-    const [fallback] = this.#otherThan(offered)
-    const isCached = cached.some((each) => hasSameContents(each, stored))
-    const has = { hasFallback: fallback !== undefined, isCached }
-    const { defers, wasKilled, verdict, turn } = await rollout.start(stored, has, signal)
-    this.#turn = turn
-    let why = 'are being tried on another instance'
-    if (verdict) why = `are rejected (${verdict.reason})`
-    else if (wasKilled) why = 'were in their first minute when this instance was killed'
-    if (defers && fallback) {
-      report(
-        `starting with revision ${changeRevisionOf(sourceOf(fallback))}: the stored values ${why}`,
-      )
-      if (verdict) onRejected(stored, verdict.reason, sourceOf(fallback))
-      this.#fallbacks.remove(offered)
-      this.#skipped = { values: offered, isRejected: verdict !== undefined }
+    const first = await chooseFirstValues(
+      this.#options,
+      this.#fallbacks,
+      { offered, cached },
+      signal,
+    )
+    const { fallback, isRejected, turn } = first
+    this.#notes.turn = turn
+    if (fallback) {
+      this.#skipped = { values: offered, isRejected }
       this.#run = { values: fallback, isTrial: false, isRetrial: false }
-    } else if (verdict) {
-      const { lostRevision } = known
-      let lack = 'there are no last good values'
-      if (fallback) lack = 'the last good values have failed on this host'
-      else if (lostRevision) lack = `the last good revision, ${lostRevision}, has been compacted`
-      const tell = this.#options.onLastResort ?? report
-      tell(`trying the stored values although they ${why}: ${lack}`)
-      this.#run = { values: offered, isTrial: true, isRetrial: true }
-    }
+    } else if (isRejected) this.#run = { values: offered, isTrial: true, isRetrial: true }
     return this.#run.values
   }
 
@@ -137,7 +119,7 @@ export class Rolling<Values extends object> {
     onTurn: (change: Values) => void,
   ): Promise<void> {
     const { checkup, readyAfterMs } = this.#run
-    if (readyAfterMs === undefined) this.#giveUpTurn()
+    if (readyAfterMs === undefined) this.#notes.giveUpTurn(this.#run.values)
     signal.addEventListener('abort', () => checkup?.setQueued(false))
     const onRejected = (isRejected: boolean): void => {
       checkup?.setQueued(!isRejected)
@@ -146,7 +128,7 @@ export class Rolling<Values extends object> {
     }
     const onAdmitted = (values: Values, turn: Turn): void => {
       this.#endRetreat()
-      this.#turn = turn
+      this.#notes.turn = turn
       this.#hasTakenTurn = true
       this.#skipped = undefined
       onTurn(this.#replaceRun({ values, isTrial: true, isRetrial: false }))
@@ -171,7 +153,7 @@ export class Rolling<Values extends object> {
     const run = this.#run
     this.#fallbacks.started(run.values)
     run.checkup = this.#checkupOf(run)
-    if (this.#turn && run.isTrial && run.checkup.isOnTrial) run.checkup.watchStart()
+    if (this.#notes.turn && run.isTrial && run.checkup.isOnTrial) run.checkup.watchStart()
     this.#retreat?.started(this.#startTimes.get(run.values))
   }
 
@@ -200,12 +182,7 @@ export class Rolling<Values extends object> {
     run.readyAfterMs ??= checkup?.ageMs ?? 0
     if (checkup?.passedAfterMs !== undefined) this.#startTimes.set(values, checkup.passedAfterMs)
     const { readyAfterMs: afterMs, isRetrial } = run
-    rollout.note(sourceOf(values), { type: 'ready', afterMs, isRetrial, isFallback })
-    if (this.#isStranded && this.#skipped)
-      rollout.note(sourceOf(this.#skipped.values), { type: 'stranded', host: undefined })
-    this.#isStranded = false
-    this.#turn?.end()
-    this.#turn = undefined
+    this.#notes.ready(values, { afterMs, isRetrial, isFallback }, this.#skipped?.values)
     this.#fallbacks.add(values, run.spare)
     checkup?.ready()
     this.#fallbacks.writeCache()
@@ -218,7 +195,7 @@ export class Rolling<Values extends object> {
     const { values, readyAfterMs, checkup } = this.#run
     // A turn lasts until the program is ready. If an exit in it passed for a finished job, every
     // instance would follow.
-    if (code === 0) return this.#hasTakenTurn && this.#turn !== undefined
+    if (code === 0) return this.#hasTakenTurn && this.#notes.turn !== undefined
     if (readyAfterMs === undefined) return true
     const other = this.#otherThan(values)[0] ?? this.#skipped
     return checkup?.isOnProbation === true && (other !== undefined || this.#fallbacks.hasLost)
@@ -232,7 +209,7 @@ export class Rolling<Values extends object> {
 
   /** Returns what to start next, if anything. */
   failed(reason: string): Values | undefined {
-    const { rollout, identity, sourceOf, report } = this.#options
+    const { report } = this.#options
     const run = this.#run
     const hasCrashed = run.readyAfterMs !== undefined
     const fallback = this.#leave(run)
@@ -241,11 +218,8 @@ export class Rolling<Values extends object> {
     else report(`the last good environment fails too: ${reason}`)
     this.#retreat?.fail()
     const skipped = this.#skipped
-    if (skipped && !(fallback && hasCrashed)) {
-      // The supervisor may not allow the time for a second start.
-      rollout.note(sourceOf(skipped.values), { type: 'stranded', host: identity.host })
-      this.#isStranded = true
-    }
+    // The supervisor may not allow the time for a second start.
+    if (skipped && !(fallback && hasCrashed)) this.#notes.stranded(skipped.values)
     if (fallback) return this.#returnTo(fallback, run)
     if (skipped === undefined) return undefined
     this.#endRetreat()
@@ -261,14 +235,11 @@ export class Rolling<Values extends object> {
 
   /** What a failure would mean now, for a process that cannot outlive its program to say so. */
   ifCrashed(reason: string): Candidate | undefined {
-    const { identity, sourceOf } = this.#options
     const { values, checkup, readyAfterMs, hasEnded } = this.#run
-    const { host, pid } = identity
-    const about = (each: Values) => ({ state: stateOf(sourceOf(each)), attempts: [] })
     if (checkup === undefined || hasEnded || !this.minds(1)) return undefined
-    const kind = readyAfterMs === undefined ? 'failed' : 'crashed'
-    if (checkup.isOnTrial) return { ...about(values), verdict: { kind, reason, host, pid } }
-    return this.#skipped && { ...about(this.#skipped.values), stranded: host }
+    const wasReady = readyAfterMs !== undefined
+    if (checkup.isOnTrial) return this.#notes.ifFailed(values, { reason, wasReady })
+    return this.#skipped && this.#notes.ifStranded(this.#skipped.values)
   }
 
   /** The values that have worked, other than those that the program has. */
@@ -278,35 +249,29 @@ export class Rolling<Values extends object> {
 
   /** The probe cannot be run, so this start says nothing about its values. */
   abandon(): void {
-    this.#giveUpTurn()
+    this.#notes.giveUpTurn(this.#run.values)
     this.#end(this.#run)
   }
 
   /** This process has been asked to stop. That counts against the values only if they look bad. */
   stop(): void {
-    const { rollout, identity, sourceOf } = this.#options
     const run = this.#run
     const { values, isTrial, checkup, readyAfterMs } = run
     this.#endRetreat('stopped')
     if (run.hasEnded) return
     const looksBad = this.#isUnproven(values) && checkup?.looksBad(this.#usualMs()) === true
-    const { host, pid, nonce } = identity
-    const attempt: Attempt = this.#turn?.attempt ?? { id: nonce, host, pid, phase: 'start' }
     if (readyAfterMs !== undefined) {
       // A liveness probe may be quicker than the verdict.
-      if (looksBad && checkup?.isOnTrial) this.#noteLapse(run)
-    } else if (isTrial && looksBad) {
-      rollout.note(sourceOf(values), { type: 'stopped', attempt, afterMs: checkup.ageMs })
-    } else if (isTrial && this.#turn) {
-      rollout.note(sourceOf(values), { type: 'withdrawn', id: attempt.id })
-    }
+      if (looksBad && checkup?.isOnTrial) this.#notes.lapsed(values)
+    } else if (isTrial && looksBad) this.#notes.stopped(values, checkup.ageMs)
+    else if (isTrial) this.#notes.withdraw(values, this.#notes.turn)
     this.#end(run)
   }
 
   end(): void {
     this.stop()
     this.#end(this.#run)
-    this.#turn?.abandon()
+    this.#notes.turn?.abandon()
     this.#fallbacks.stopWatching()
   }
 
@@ -323,9 +288,8 @@ export class Rolling<Values extends object> {
         (run.isTrial || run.readyAfterMs !== undefined) &&
         this.#isSuspect(run) &&
         this.#otherThan(run.values).length > 0,
-      onLapse: ({ message, output }) => {
-        // The output may quote a value, so it goes only to the log.
-        report(['the program is unhealthy', message, output].filter(Boolean).join(': '))
+      onLapse: (error) => {
+        report(`the program is unhealthy: ${describeFailure(error)}`)
         onHealth(undefined)
       },
       onRecovered: () => {
@@ -372,15 +336,13 @@ export class Rolling<Values extends object> {
   }
 
   #reject(run: Run<Values>, reason: string, fallback: Values | undefined): void {
-    const { rollout, identity, sourceOf, report, onRejected } = this.#options
+    const { sourceOf, report, onRejected } = this.#options
     const source = sourceOf(run.values)
     report(`rejecting revision ${changeRevisionOf(source)}: ${reason}`)
     onRejected(source, reason, fallback && sourceOf(fallback))
     // Neither is a failure with the only values.
     if (!(fallback || this.#fallbacks.hasLost) || !this.#isSuspect(run)) return
-    const kind = run.readyAfterMs === undefined ? 'failed' : 'crashed'
-    const { host, pid } = identity
-    rollout.note(source, { type: 'failed', verdict: { kind, reason, host, pid } })
+    this.#notes.failed(run.values, { reason, wasReady: run.readyAfterMs !== undefined })
   }
 
   #returnTo(values: Values, from: Run<Values>): Values {
@@ -393,21 +355,21 @@ export class Rolling<Values extends object> {
   }
 
   #beginRetreat(run: Run<Values>, reason: string, hasBeenReady: boolean): Values {
-    const { clock, rollout, report, sourceOf } = this.#options
+    const { clock, rollout, report } = this.#options
     report(`${reason}; checking whether the last good values fail too`)
     // The attempts stay open, in case this process is killed meanwhile.
     const { withdraw } = run
-    const id = this.#turn?.attempt.id
+    const { turn } = this.#notes
     run.withdraw = undefined
     this.#retreat = new Retreat({
       clock,
       rollout,
       // An outage may have just ended, so values that have been ready get a second attempt.
       onBlamed: () =>
-        hasBeenReady ? this.#noteLapse(run) : this.#reject(run, reason, this.#run.values),
+        hasBeenReady ? this.#notes.lapsed(run.values) : this.#reject(run, reason, this.#run.values),
       onAnswered: () => {
         withdraw?.()
-        if (id) rollout.note(sourceOf(run.values), { type: 'withdrawn', id })
+        this.#notes.withdraw(run.values, turn)
       },
     })
     const fallback = this.#leave(run) as Values
@@ -423,22 +385,6 @@ export class Rolling<Values extends object> {
     retreat?.end(outcome)
   }
 
-  /** Records an unfinished attempt with values that have been ready. */
-  #noteLapse({ values }: Run<Values>): void {
-    const { rollout, identity, sourceOf } = this.#options
-    const { host, pid, nonce } = identity
-    const attempt = { id: `${nonce}-${++this.#lapses}`, host, pid, phase: 'stopped' } as const
-    rollout.note(sourceOf(values), { type: 'lapsed', attempt })
-  }
-
-  #giveUpTurn(): void {
-    const { rollout, sourceOf } = this.#options
-    const turn = this.#turn
-    this.#turn = undefined
-    if (turn) rollout.note(sourceOf(this.#run.values), { type: 'withdrawn', id: turn.attempt.id })
-    turn?.end()
-  }
-
   #withdraw(run: Run<Values>): void {
     run.withdraw?.()
     run.withdraw = undefined
@@ -451,9 +397,8 @@ export class Rolling<Values extends object> {
   }
 
   #settle(): void {
-    const { rollout, sourceOf } = this.#options
     const { values } = this.#run
-    rollout.note(sourceOf(values), { type: 'settled' })
+    this.#notes.settled(values)
     this.#fallbacks.settle(values)
     this.#fallbacks.writeCache()
     this.#skipped = undefined

@@ -30,8 +30,8 @@ import {
   causeOfLapse,
   decideStart,
   decideTurn,
+  fallbackRank,
   fallbackStates,
-  isInDoubt,
   isSameState,
   mayFollow,
   needsAttempt,
@@ -42,13 +42,7 @@ import {
   verdictOn,
   widthFor,
 } from './state/rollout-machine.js'
-import {
-  type Attempt,
-  firstFailureOf,
-  type RolloutRecord,
-  readyId,
-  type Verdict,
-} from './state/rollout-record.js'
+import { type Attempt, type RolloutRecord, readyId, type Verdict } from './state/rollout-record.js'
 
 const backoff = { firstMs: 250, maxMs: 10_000 }
 /** How long each step of a start waits for the cluster. */
@@ -159,16 +153,8 @@ export class Rollout {
           if (snapshot) snapshots.push(snapshot)
           else lostRevision ??= lastPutOf(state)
         }
-        const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
-        // The record no longer tracks the failures of unproven values from before its good ones.
-        const isUntracked = (each: PrefixSnapshot) =>
-          each !== cached.at(-1) &&
-          each.revision < (record.good?.revision ?? 0) &&
-          !isSameState(stateOf(each), record.good)
         const rankOf = (each: PrefixSnapshot) =>
-          each.revision >= failedAt || isInDoubt(record, stateOf(each)) || isUntracked(each)
-            ? 0
-            : each.revision
+          fallbackRank(record, stateOf(each), each === cached.at(-1))
         snapshots.sort((a, b) => rankOf(b) - rankOf(a))
         const earlier = snapshots[0] && stateOf(snapshots[0])
         if (stored && hasShrunkSince(changeRevisionOf(stored), stateOf(stored), earlier))

@@ -169,6 +169,23 @@ export function fallbackStates(record: RolloutRecord, state?: SettingsState): Se
   return [...new Set([others[0], good ?? others.at(-1)])].flatMap((each) => each ?? [])
 }
 
+/**
+ * A start tries the highest rank first: the newest state, and last those that may have failed.
+ * @param isOldestCached a cache keeps its proven values in that place
+ */
+export function fallbackRank(
+  record: RolloutRecord,
+  state: SettingsState,
+  isOldestCached: boolean,
+): number {
+  const { good } = record
+  const failedAt = firstFailureOf(record)?.revision ?? Number.POSITIVE_INFINITY
+  // The record no longer tracks the failures of unproven values from before its good ones.
+  const isUntracked =
+    !isOldestCached && state.revision < (good?.revision ?? 0) && !isSameState(state, good)
+  return state.revision >= failedAt || isInDoubt(record, state) || isUntracked ? 0 : state.revision
+}
+
 /** Whether a state that has worked on one instance may have failed on another since. */
 export function isInDoubt({ good, worked, failure }: RolloutRecord, state: SettingsState): boolean {
   if (failure === undefined || state.revision <= (good?.revision ?? 0)) return false
