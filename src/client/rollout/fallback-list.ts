@@ -91,15 +91,18 @@ export class FallbackList<Values> {
   }
 
   writeCache(): void {
-    const { keep, sourceOf } = this.#options
+    const { keep, isSame, sourceOf } = this.#options
     const [newest, ...older] = this.#list
     if (newest === undefined) return
+    // The last in the list need not be the oldest, because those in doubt are moved there.
+    const oldest = this.#list.reduce((a, b) =>
+      sourceOf(a).revision < sourceOf(b).revision ? a : b,
+    )
     // One failure may be an accident, so the values that it began with stay in the cache until others are proven.
-    const last = this.#good ?? this.#inherited
-    const spare = last && !this.#options.isSame(last, newest) ? last : undefined
+    const choices = [older.find((each) => this.isGood(each)), oldest, this.#good ?? this.#inherited]
     const earlier = this.isGood(newest)
       ? undefined
-      : (older.find((each) => this.isGood(each)) ?? older.at(-1) ?? spare)
+      : choices.find((each) => each && !isSame(each, newest))
     keep(sourceOf(newest), earlier && sourceOf(earlier))
   }
 

@@ -101,6 +101,14 @@ const seeded = [
     304002,
     '20 slow node throwing: set y crash, sleep 70, replace 0, sleep 5, settle, batches 70, sleep 1, set a good',
   ],
+  [
+    400286,
+    '2 ready young flaky: set x oom, sleep 2, set y good, sleep 1, database 13, crash 0, compact',
+  ],
+  [
+    400583,
+    '4 ready uncached flaky: set a good, sleep 2, set a good, set a good, database 5, sleep 1, batches 13',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

@@ -131,12 +131,15 @@ export function causeOfLapse(
   state: SettingsState,
   { up, down, isRetreating }: Witnesses,
 ): Cause {
-  const hasFailed = candidateAt(record, state) ? verdictOn(record, state) : isInDoubt(record, state)
-  if (hasFailed) return 'rejected'
+  const candidate = candidateAt(record, state)
+  if (candidate ? candidate.verdict : isInDoubt(record, state)) return 'rejected'
   if (up > down) return 'change'
   if (down > 0) return 'outage'
   if (isRetreating) return 'pending'
-  return mayFollow(record, state) ? 'doubtful' : 'unknown'
+  const hasWorked = candidate
+    ? mayFollow(record, state)
+    : record.worked.some((each) => isSameState(each, state))
+  return hasWorked ? 'doubtful' : 'unknown'
 }
 
 export function widthFor(instances: number): number {
