@@ -9,7 +9,7 @@ import type { StateContents, Usage } from '../../../store/mvcc/index.js'
 const usableFraction = 3 / 4
 
 /** What the restored member has for its data. */
-export interface MemberRoom {
+export interface MemberCapacity {
   readonly engine: 'level' | 'memory'
   /** 0 without a quota. */
   readonly quotaBytes: number
@@ -19,8 +19,8 @@ export interface MemberRoom {
   readonly recordsBytes: number
 }
 
-export function fits(usage: Usage, room: MemberRoom): boolean {
-  const { engine, quotaBytes, memory, disk, recordsBytes } = room
+export function fits(usage: Usage, capacity: MemberCapacity): boolean {
+  const { engine, quotaBytes, memory, disk, recordsBytes } = capacity
   const usedBytes = Number.isFinite(disk.totalBytes) ? disk.totalBytes - disk.freeBytes : 0
   const sizes = { engine, peakBytes: usage.rowBytes, recordsBytes, usedBytes }
   return (

@@ -10,12 +10,13 @@ import {
   withWorkspace,
 } from '../../../archive/replay/index.js'
 import type { Target } from '../../../archive/target/index.js'
+import { lazy } from '../../../base/async/lazy.js'
 import { type CreateDirectories, installData } from '../../../member/data-directory/install.js'
 import type { MemberIdentity } from '../../../member/data-directory/member-identity.js'
 import type { CapturedContents, KeyValueState, StateContents } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
-import { earliest, fits, type MemberRoom, trustedFrom } from './kept-history.js'
-import { measureRoom } from './member-room.js'
+import { earliest, fits, type MemberCapacity, trustedFrom } from './kept-history.js'
+import { measureCapacity } from './member-capacity.js'
 import { checkedTarget, type Restored, type RestoreOptions, restore } from './restore.js'
 import { contentsToRestore } from './restore-contents.js'
 import { type ParentOptions, recordParent } from './restore-parent.js'
@@ -65,11 +66,11 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
     onProgress: (done: number, total: number) => onProgress('replaying', done, total),
   }
   const { plan } = planned
-  const recordsBytes = () => savedRecordsBytes(target, planned, signal)
+  const recordsBytes = lazy(() => savedRecordsBytes(target, planned, signal))
   // A failure here only loosens an estimate. The restore itself reports what it cannot read.
   const keptBytes = options.isLoader ? await recordsBytes().catch(() => 0) : 0
-  const measureOwnRoom = () => measureRoom(options, location, keptBytes)
-  const roomBefore = await measureOwnRoom()
+  const measureOwnCapacity = () => measureCapacity(options, location, keptBytes)
+  const capacityBefore = await measureOwnCapacity()
   const load = (create: CreateDirectories, scratch: string) =>
     withWorkspace(options.environment.disk, scratch, async (workspace, handOver) => {
       let baseTopics = new SavedTopics(new Map(), new Map())
@@ -79,9 +80,9 @@ export async function restoreFromArchive(options: ArchiveRestoreOptions): Promis
       const replayed = await replayPlan({ target, workspace, plan, signal, onLoaded, ...progress })
       const uncertain = await describeUncertainty(target, replayed, signal)
       const spill = identity.engine === 'level' ? handOver() : undefined
-      const rooms = { before: roomBefore, after: await measureOwnRoom() }
+      const capacities = { before: capacityBefore, after: await measureOwnCapacity() }
       const restored = await restoreReplayed(
-        { planned, replayed, baseTopics, spill, rooms },
+        { planned, replayed, baseTopics, spill, capacities },
         identity,
         create,
         options,
@@ -173,22 +174,23 @@ interface FinishedReplay {
   readonly baseTopics: SavedTopics
   readonly spill: Spill | undefined
   /** Before and after the replay took its share of the disk. */
-  readonly rooms: { readonly before: MemberRoom; readonly after: MemberRoom }
+  readonly capacities: { readonly before: MemberCapacity; readonly after: MemberCapacity }
 }
 
 /** The revision at which a loader compacts the history, or undefined if no watch may resume. */
 async function keptHistoryOf(
-  { replayed: { state, plan, revision }, rooms }: FinishedReplay,
+  { replayed: { state, plan, revision }, capacities }: FinishedReplay,
   captured: CapturedContents,
   { otherCopies }: ArchiveRestoreOptions,
 ): Promise<number | undefined> {
   const { timeline } = plan
   const first = await trustedFrom(captured, revision, otherCopies?.({ timeline, revision }) ?? [])
   if (first === undefined) return undefined
-  const fitsIn = (room: MemberRoom, at: number) => fits(state.usageAt(at, room.engine), room)
-  if (fitsIn(rooms.before, captured.compactedRevision)) return first
+  const fitsIn = (capacity: MemberCapacity, at: number) =>
+    fits(state.usageAt(at, capacity.engine), capacity)
+  if (fitsIn(capacities.before, captured.compactedRevision)) return first
   // What is dropped may stay on the disk until the member has compacted its tables.
-  return earliest(first, revision, (at) => fitsIn(rooms.after, at))
+  return earliest(first, revision, (at) => fitsIn(capacities.after, at))
 }
 
 async function restoreReplayed(

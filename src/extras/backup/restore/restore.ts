@@ -45,7 +45,7 @@ import {
 } from '../../../topics/backup/index.js'
 import type { RevisionInfo } from '../../../wire/index.js'
 import { earliest, fits, type OtherCopy, trustedFrom } from './kept-history.js'
-import { measureRoom } from './member-room.js'
+import { measureCapacity } from './member-capacity.js'
 import {
   type FoundRecords,
   findRecords,
@@ -198,8 +198,8 @@ async function historyOfFile(
   const copies = options.otherCopies?.({ memberIds, revision })
   const first = await trustedFrom(snapshot, revision, copies ?? [])
   if (first === undefined) return undefined
-  const room = await measureRoom(options, location, recordsBytes)
-  return (usageAt) => earliest(first, revision, (each) => fits(usageAt(each), room))
+  const capacity = await measureCapacity(options, location, recordsBytes)
+  return (usageAt) => earliest(first, revision, (each) => fits(usageAt(each), capacity))
 }
 
 /** A database in etcd's data directory has the WAL beside it, which also covers etcd 3.4. */

@@ -6,7 +6,7 @@ import type { FileSystem } from '../../../base/disk/file-system.js'
 import { isNoSpace } from '../../../base/disk/io-errors.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import type { DirectoryLocation } from '../../../member/data-directory/location.js'
-import { spaceAt } from './member-room.js'
+import { spaceAt } from './member-capacity.js'
 
 const mebibyte = 2 ** 20
 

@@ -5,18 +5,18 @@ import type { DirectoryLocation } from '../../../member/data-directory/location.
 import type { MemberEnvironment } from '../../../member/environment.js'
 import { memoryLimitsOf } from '../../../member/open/available-memory.js'
 import { storeDefaults } from '../../../store/defaults.js'
-import type { MemberRoom } from './kept-history.js'
+import type { MemberCapacity } from './kept-history.js'
 
 interface Member {
   readonly configuration: MemberConfiguration
   readonly environment: Pick<MemberEnvironment, 'heapBytes' | 'memoryBytes'>
 }
 
-export async function measureRoom(
+export async function measureCapacity(
   member: Member,
   { disk, dataDirectory, walDirectory, engine }: DirectoryLocation,
   recordsBytes: number,
-): Promise<MemberRoom> {
+): Promise<MemberCapacity> {
   // Topic records and the memory engine's snapshots are beside the log.
   const isApart = walDirectory !== undefined && engine === 'level'
   const directory = isApart ? dataDirectory : (walDirectory ?? dataDirectory)
