@@ -153,14 +153,14 @@ export function withFork(
     .concat(started.toReversed().flatMap(({ id, replaces }) => [id, ...replaces]))
   // Other recoveries from that source are recorded in other backups.
   const isNewBackup = facts.named?.kind === 'backup' && facts.backup?.kind === 'empty'
+  const raised = Math.max(
+    least.revision,
+    raisedRevision(source.end.revision, defaultRaise, highest.revision),
+  )
   const fork = {
     id: seed.id,
     dateMs,
-    revision: Math.max(
-      least.revision,
-      raisedRevision(source.end.revision, defaultRaise, highest.revision),
-      seed.isClaimed && !isNewBackup ? 0 : revisionByClock(source, dateMs),
-    ),
+    revision: seed.isClaimed && !isNewBackup ? raised : revisionByClock(source, dateMs, raised),
     parent: extentOf(withKnownCommit(facts, source)),
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
@@ -184,10 +184,12 @@ function withKnownCommit({ backup }: RecoveryFacts, source: History): History {
   return isArchived || memberIds.length === 1 ? { ...source, committed } : source
 }
 
-/** Without a backup to record them, two recoveries from one history may not know of each other. Time orders them. */
-function revisionByClock({ ancestry }: History, dateMs: number): number {
+/**
+ * Without a backup to record them, two recoveries from one history may not know of each other. Time sets them apart.
+ * Both may have the same `least`, as after a restore, so the result reaches that in whole steps.
+ */
+function revisionByClock({ ancestry }: History, dateMs: number, least: number): number {
   const since = ancestry?.at(-1) ?? { revision: 0, dateMs: epochMs }
-  return (
-    since.revision + defaultRaise + revisionsPerMs * Math.min(dateMs - since.dateMs, maxElapsedMs)
-  )
+  const dated = since.revision + revisionsPerMs * Math.min(dateMs - since.dateMs, maxElapsedMs)
+  return dated + defaultRaise * Math.max(1, Math.ceil((least - dated) / defaultRaise))
 }
