@@ -32,6 +32,11 @@ export class TopicSite extends Site {
     return this.call('delete', wire.DeleteTopicRequest.create({ name: topic }))
   }
 
+  retain(ms: number) {
+    const config = [{ name: 'retention.ms', value: String(ms) }]
+    return this.call('alterConfig', wire.AlterTopicConfigRequest.create({ name: topic, config }))
+  }
+
   /** The partition whose first replica is on this member. */
   async partitionOn(name: string): Promise<number> {
     const found = await this.call('describe', wire.DescribeTopicRequest.create({ name: topic }))

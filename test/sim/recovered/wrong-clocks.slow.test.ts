@@ -173,3 +173,26 @@ test('the members overrule a clock that is ahead, and one that is behind', async
   await cluster.converged()
   await site.expectRecords('good')
 })
+
+test('a new leader keeps records that were appended while every clock was behind', async () => {
+  const site = new ClockSite(new SimulatedCluster())
+  const { cluster } = site
+  for (const name of site.names)
+    cluster.machine(name).start(cluster.flagsOf(name), { dateOffsetMs: () => site.errorMs })
+  await cluster.converged()
+  await site.create(3)
+  await site.retain(60_000)
+  await cluster.advance(15_000)
+  site.errorMs = -hourMs
+  await cluster.advance(5000)
+  await site.append('misdated')
+  await cluster.advance(1000)
+  site.errorMs = 0
+  await cluster.advance(5000)
+  await site.append('later')
+  cluster.kill('a')
+  await cluster.advance(40_000)
+  await site.expectRecords('misdated', 'later')
+  await cluster.advance(60_000)
+  await site.expectRecords()
+})

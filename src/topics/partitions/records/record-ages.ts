@@ -19,8 +19,8 @@ export class RecordAges {
   readonly #startMs: number
   /** The latest time at startup that the stored records confirm. */
   #confirmedStartMs: number | undefined
-  /** The end offset when the clock was first found set back. It may have been wrong before, or be so now. */
-  #undatedOffset: number | undefined
+  /** The first offset at which the clock was found set back. It may have been wrong before, or be so now. */
+  #undatedOffset = Number.POSITIVE_INFINITY
   /** End offsets by monotonic time, oldest first, going back one retention period. */
   readonly #seen: { readonly atMs: number; readonly endOffset: number }[] = []
 
@@ -34,10 +34,14 @@ export class RecordAges {
 
   /** The timestamp for a new batch. It follows a clock that was set back, as the time of a revision does. */
   timestamp(): number {
-    const dateMs = this.#dateMs()
-    if (dateMs < this.#startDateMs + this.#uptimeMs() - clockToleranceMs)
-      this.#undatedOffset ??= this.#records.endOffset
-    return Math.floor(dateMs)
+    this.checkClock()
+    return Math.floor(this.#dateMs())
+  }
+
+  /** Call before batches are added. A follower must know which dates to distrust, in case it becomes the leader. */
+  checkClock(): void {
+    if (this.#dateMs() < this.#startDateMs + this.#uptimeMs() - clockToleranceMs)
+      this.#distrustFrom(this.#records.endOffset)
   }
 
   async limit(maxAgeMs: number): Promise<AgeLimit> {
@@ -47,7 +51,12 @@ export class RecordAges {
       keptFromMs: nowMs - maxAgeMs,
       expiredOffset: this.#sample(maxAgeMs),
       undatedOffset: this.#undatedOffset,
+      onStepBack: (offset) => this.#distrustFrom(offset),
     }
+  }
+
+  #distrustFrom(offset: number): void {
+    this.#undatedOffset = Math.min(this.#undatedOffset, offset)
   }
 
   #uptimeMs(): number {

@@ -23,7 +23,7 @@ export function hasAllExpired({ firstOffset, lastMs }: RecordSpan): boolean {
 }
 
 /** Members that agree on the time can differ by a few seconds, so a smaller step shows no wrong clock. */
-const stepToleranceMs = 5000
+export const stepToleranceMs = 5000
 
 /** The last batches, all of which are dated after the moment. */
 interface Tail {

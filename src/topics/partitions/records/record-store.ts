@@ -1,6 +1,7 @@
 import { firstIndex } from '../../../base/collections/collections.js'
 import { invariant } from '../../../base/errors/errors.js'
 import { countRecords, headerOf, isGap, visitRecords } from './record-batch.js'
+import { stepToleranceMs } from './record-span.js'
 
 /** The records of one log entry and their offsets. */
 export interface RecordBatch {
@@ -166,6 +167,8 @@ export interface AgeLimit {
   readonly expiredOffset: number
   /** From here on, timestamps may be too old, so only `expiredOffset` counts. */
   readonly undatedOffset?: number | undefined
+  /** Reports a batch that is dated well before its predecessor, which may be removed before the next pass. */
+  readonly onStepBack?: ((offset: number) => void) | undefined
 }
 
 /** Finds the batches that exceed the retention limits. */
@@ -177,19 +180,27 @@ export class OldBatchReader implements RecordReader {
   keptSinceMs: number | undefined
   readonly #age: AgeLimit
   readonly #excessBytes: number
+  #undatedOffset: number
+  #lastMs = 0
 
   /** Batches that have not expired are removed only to free `excessBytes`. */
   constructor(offset: number, age: AgeLimit, excessBytes: number) {
     this.nextOffset = offset
     this.#age = age
     this.#excessBytes = excessBytes
+    this.#undatedOffset = age.undatedOffset ?? Number.POSITIVE_INFINITY
   }
 
   add(batch: RecordBatch): void {
     const { dateMs } = headerOf(batch.data)
     const bytes = this.bytes + batch.data.length
-    const { keptFromMs, expiredOffset, undatedOffset = Number.POSITIVE_INFINITY } = this.#age
-    const mayBeYoung = dateMs >= keptFromMs || batch.baseOffset >= undatedOffset
+    const { keptFromMs, expiredOffset, onStepBack } = this.#age
+    if (dateMs < this.#lastMs - stepToleranceMs) {
+      this.#undatedOffset = Math.min(this.#undatedOffset, batch.baseOffset)
+      onStepBack?.(batch.baseOffset)
+    }
+    this.#lastMs = dateMs
+    const mayBeYoung = dateMs >= keptFromMs || batch.baseOffset >= this.#undatedOffset
     const isYoung = mayBeYoung && endOffsetOf(batch) > expiredOffset
     this.isFull = isYoung && bytes > this.#excessBytes
     if (this.isFull) {

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/time/clock.js'
 import type { WaitOptions } from '../../../consensus/driver/index.js'
 import type { Raft } from '../../../consensus/raft/index.js'
 import type { PartitionSpace } from '../partition-space.js'
-import { RecordAges } from '../records/record-ages.js'
+import type { RecordAges } from '../records/record-ages.js'
 import {
   type AppendOrigin,
   encodedBytes,
@@ -34,8 +34,7 @@ interface ReplicaWriterOptions {
   readonly checkpointer: Pick<Checkpointer, 'isBehind'>
   readonly space: Pick<PartitionSpace, 'stall' | 'admitAppend'>
   readonly clock: Clock
-  /** Returns the Unix time in milliseconds. */
-  readonly dateMs: () => number
+  readonly ages: Pick<RecordAges, 'timestamp' | 'limit'>
   /** Called when Raft has pending work. */
   readonly onWork: () => void
 }
@@ -43,11 +42,9 @@ interface ReplicaWriterOptions {
 /** Proposes the entries that change a partition's records: appends and removals. */
 export class ReplicaWriter {
   readonly #options: ReplicaWriterOptions
-  readonly #ages: RecordAges
 
   constructor(options: ReplicaWriterOptions) {
     this.#options = options
-    this.#ages = new RecordAges(options.records, options.clock, options.dateMs)
   }
 
   /** See `PartitionGroups.append`. */
@@ -75,8 +72,8 @@ export class ReplicaWriter {
 
   /** See `PartitionGroups.removeOld`. */
   async removeOld({ maxAgeMs, maxBytes }: Retention): Promise<void> {
-    const { raft, state, records, space, onWork } = this.#options
-    const age = maxAgeMs === undefined ? undefined : await retriable(this.#ages.limit(maxAgeMs))
+    const { raft, state, records, ages, space, onWork } = this.#options
+    const age = maxAgeMs === undefined ? undefined : await retriable(ages.limit(maxAgeMs))
     const removal = await retriable(records.findOld(age, maxBytes))
     if (removal === undefined || state.isStopped || space.stall.error !== undefined) return
     raft.propose([{ data: encodeRemoval(removal) }])
@@ -85,9 +82,9 @@ export class ReplicaWriter {
 
   /** Returns false if the append has to wait for a flush, or for earlier ones to commit. */
   #submit(append: PendingAppend, records: readonly Uint8Array[], origin: AppendOrigin): boolean {
-    const { groupId, raft, checkpointer, onWork } = this.#options
+    const { groupId, raft, ages, checkpointer, onWork } = this.#options
     if (checkpointer.isBehind && raft.status().role === 'leader') return false
-    const data = encodeRecords(records, origin, this.#ages.timestamp())
+    const data = encodeRecords(records, origin, ages.timestamp())
     const result = raft.propose([{ data, attachment: append }])
     if (result.outcome === 'too-much-uncommitted') return false
     const error = proposalError(result, groupId, raft)

@@ -2,6 +2,7 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import type { PeerMessage } from '../../../consensus/driver/index.js'
 import { ReadyLoop } from '../../../consensus/driver/ready-loop.js'
 import { defaultRaftLimits, type MemberId, noMember, Raft } from '../../../consensus/raft/index.js'
+import { RecordAges } from '../records/record-ages.js'
 import { Integrity } from '../recovery/integrity.js'
 import type { PartitionStatus } from '../status.js'
 import { PendingAppends } from './appends.js'
@@ -57,6 +58,7 @@ export class Replica {
     }
     const idleness = new Idleness({ memberId, raft, isPresent, send })
     const campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
+    const ages = new RecordAges(records, clock, dateMs)
     const reader = new ReplicaReader(records, clock)
     const leader = new PartitionLeader({ raft, clock, onWork })
     const integrity = new Integrity({
@@ -98,6 +100,7 @@ export class Replica {
       raft,
       state,
       records,
+      ages,
       store,
       appends,
       reader,
@@ -135,7 +138,7 @@ export class Replica {
       checkpointer,
       space,
       clock,
-      dateMs,
+      ages,
       onWork,
     })
     this.reader = reader

@@ -32,8 +32,9 @@ function partition() {
       batches.push({ baseOffset: batches.length, data: encodeGap(1, ages.timestamp()) }),
     async expiredAfter(hours: number) {
       at.ms += hours * hourMs
-      const reader = new OldBatchReader(0, await ages.limit(10 * hourMs), 0)
+      const reader = new OldBatchReader(records.firstOffset, await ages.limit(10 * hourMs), 0)
       await records.readInto(reader)
+      records.firstOffset = reader.nextOffset
       return reader.nextOffset
     },
   }
@@ -67,6 +68,22 @@ test.each([false, true])(
     expect(expired).toEqual([0, 0, 1])
   },
 )
+
+test('a restart keeps the records that are dated before their predecessor', async () => {
+  const { at, append, restart, expiredAfter } = partition()
+  append()
+  at.ms += 5 * hourMs
+  at.errorMs = -yearMs
+  append()
+  at.errorMs = 0
+  append()
+  append()
+  at.ms += 1000
+  restart()
+  const expired = []
+  for (const hours of [0, 5.1, 4.8, 0.2]) expired.push(await expiredAfter(hours))
+  expect(expired).toEqual([0, 1, 1, 4])
+})
 
 test('timestamps follow a clock that is corrected', () => {
   const { at, restart, timestamp } = partition()
