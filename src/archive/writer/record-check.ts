@@ -2,10 +2,12 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { ArchiveReader, inParallel, type Listing } from '../format/catalogue/survey.js'
 import { dateOf } from '../format/files/names.js'
 import {
+  type Origin,
   type RecordChunk,
   type RecordCursor,
   RecordReader,
   type RecordRunId,
+  type RecordTip,
   recordRunKey,
   recordsName,
 } from '../format/index.js'
@@ -30,7 +32,9 @@ interface KnownRun {
  */
 export class RecordCheck {
   readonly #target: Target
-  readonly #timeline: string
+  readonly #origin: Origin
+  /** The archive's highest stamp at the start. */
+  readonly #tipMs: number
   /** The chains that the archive had at the start, and how far a restore follows each. */
   readonly #chains: Map<bigint, { readonly cursor: RecordCursor; reached: number }>
   /** By folder. */
@@ -40,11 +44,12 @@ export class RecordCheck {
   /** Undefined until the first listing. */
   #unread: RecordRunId[] | undefined
 
-  constructor(target: Target, timeline: string, cursors: Iterable<RecordCursor>) {
+  constructor(target: Target, origin: Origin, { cursors, lastMs }: RecordTip) {
     this.#target = target
-    this.#timeline = timeline
+    this.#origin = origin
+    this.#tipMs = lastMs
     this.#chains = new Map(
-      Array.from(cursors, (cursor) => [cursor.groupId, { cursor, reached: cursor.firstOffset }]),
+      Array.from(cursors, ([id, cursor]) => [id, { cursor, reached: cursor.firstOffset }]),
     )
   }
 
@@ -57,7 +62,7 @@ export class RecordCheck {
     const reader = new RecordReader(this.#target, signal)
     if (this.#unread === undefined) {
       this.#savedMs = this.#savedMsIn(await new ArchiveReader(this.#target, signal).list())
-      this.#unread = neededRuns(await reader.runs(this.#timeline), this.#savedMs)
+      this.#unread = neededRuns(await reader.runs(this.#origin.timeline), this.#savedMs)
     }
     const [run] = this.#unread
     if (run !== undefined) await this.#readRun(reader, run, signal)
@@ -78,19 +83,27 @@ export class RecordCheck {
 
   /**
    * Call before a listing. The result takes that listing, and returns a probe for each run that a
-   * restore needs, or undefined if the newest snapshot's records are gone.
+   * restore needs, or undefined if the writer must find the archive's end again: the newest snapshot's
+   * records are gone, or another writer has begun a run.
    */
   beginListing(): (listing: Listing) => Probe[] | undefined {
     const ids = Array.from(this.#runs.values(), ({ id }) => id)
     const knownMs = this.#savedMs
     return (listing) => {
       const savedMs = this.#savedMsIn(listing)
-      if (savedMs < knownMs) return undefined
+      if (savedMs < knownMs || listing.recordRuns.some((run) => this.#isRival(run)))
+        return undefined
       this.#savedMs = Math.max(this.#savedMs, savedMs)
       const needed = neededRuns(ids, savedMs)
       for (const id of ids) if (!needed.includes(id)) this.#runs.delete(recordRunFolder(id))
       return needed.map((id) => (signal) => this.#hasSegments(id, signal))
     }
+  }
+
+  /** Restores and retention take a run to end where the next begins, so a writer must not go on beneath one. */
+  #isRival({ timeline, writer, startMs }: RecordRunId): boolean {
+    const own = this.#origin
+    return timeline === own.timeline && writer !== own.writer && startMs > this.#tipMs
   }
 
   async #readRun(reader: RecordReader, run: RecordRunId, signal: AbortSignal): Promise<void> {
@@ -125,7 +138,9 @@ export class RecordCheck {
   #savedMsIn({ bases, files }: Listing): number {
     const saved = bases.filter(
       ({ timeline, snapshot }) =>
-        timeline === this.#timeline && files.has(snapshot) && files.has(recordsName(snapshot)),
+        timeline === this.#origin.timeline &&
+        files.has(snapshot) &&
+        files.has(recordsName(snapshot)),
     )
     return saved.reduce((newest, base) => Math.max(newest, dateOf(base)), 0)
   }

@@ -45,12 +45,12 @@ export class RecordRuns {
   #run: RecordRunId | undefined
   #segments = 0
 
-  constructor(options: RecordRunOptions, origin: Origin, { cursors, lastMs }: RecordTip) {
+  constructor(options: RecordRunOptions, origin: Origin, tip: RecordTip) {
     this.#options = options
     this.origin = origin
-    this.cursors = cursors
-    this.check = new RecordCheck(options.target, origin.timeline, cursors.values())
-    this.#stampMs = lastMs
+    this.cursors = tip.cursors
+    this.check = new RecordCheck(options.target, origin, tip)
+    this.#stampMs = tip.lastMs
   }
 
   /** The run that is being written, if it has any segment. */

@@ -24,6 +24,7 @@ import {
 } from '../files/names.js'
 import type { Position } from '../files/position.js'
 import { type ArchiveSegment, decodeParts } from '../files/segment.js'
+import { parseRecordRunName, type RecordRunId } from '../records/record-files.js'
 import { asMissing } from './bases.js'
 
 /** Segments of one run without a hole. Their names are listed again when they are needed. */
@@ -53,6 +54,7 @@ export interface ArchiveContents {
 export interface Listing {
   readonly runs: readonly RunId[]
   readonly bases: readonly BaseId[]
+  readonly recordRuns: readonly RecordRunId[]
   /** The keys of everything directly in the archive's folder. */
   readonly keys: ReadonlySet<string>
   /** The names at the target's top level. */
@@ -77,6 +79,7 @@ export class ArchiveReader {
     return {
       runs: names.flatMap((name) => parseRunName(name) ?? []),
       bases: names.flatMap((name) => parseBaseName(name) ?? []),
+      recordRuns: names.flatMap((name) => parseRecordRunName(name) ?? []),
       keys: new Set(names.map((name) => `${archiveFolder}/${name}`)),
       files: new Set(await this.#target.list('', { signal: this.#signal })),
     }

@@ -17,12 +17,18 @@ export interface Copy extends Pick<RecordChunk, 'epoch' | 'term'> {
   currentMs?: number
 }
 
+interface Chain extends Copy {
+  readonly sinceMs: number
+  /** When it began, or last received records. */
+  grownMs: number
+}
+
 /** Sorts a timeline's chunks into chains, and measures each. It is pure. */
 export class Chains {
   readonly #bases: ReadonlyMap<bigint, Copy> | undefined
   readonly #baseMs: number
   readonly #cutOf: (groupId: bigint, epoch: string) => Cut | undefined
-  readonly #chains = new Map<bigint, (Copy & { readonly sinceMs: number })[]>()
+  readonly #chains = new Map<bigint, Chain[]>()
 
   /** @param cutOf returns undefined for records that are not wanted */
   constructor(
@@ -53,6 +59,7 @@ export class Chains {
       if (!hasBase) meter.expire(firstOffset)
       chain = {
         sinceMs,
+        grownMs: sinceMs,
         epoch,
         term,
         meter,
@@ -63,6 +70,7 @@ export class Chains {
       this.#chains.set(groupId, [...chains, chain])
     }
     const { meter } = chain
+    if (chunk.batches.length > 0) chain.grownMs = Math.max(chain.grownMs, chunk.savedMs)
     if (chunk.savedMs <= untilMs) meter.expire(firstOffset)
     else if (chunk.expired > 0 && !meter.isCut) chain.hasExpired = true
     meter.add(chunk.offset, chunk.batches)
@@ -77,11 +85,11 @@ export class Chains {
     chain.isComplete ||= chunk.isComplete
   }
 
-  /** Newest first. */
+  /** The one that grew last comes first. Of two writers that each began a chain, the earlier may have outlasted the other. */
   copiesOf(groupId: bigint): Copy[] {
     const chains = (this.#chains.get(groupId) ?? [])
       .filter(({ isLate, meter }) => !(isLate && hasAllExpired(meter.span)))
-      .toSorted((a, b) => b.sinceMs - a.sinceMs)
+      .toSorted((a, b) => b.grownMs - a.grownMs || b.sinceMs - a.sinceMs)
     const base = this.#bases?.get(groupId)
     return base ? [...chains, base] : chains
   }
