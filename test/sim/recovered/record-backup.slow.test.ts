@@ -1,5 +1,10 @@
 import { expect, test, vi } from 'vitest'
-import { readCatalogue } from '../../../src/archive/format/index.js'
+import {
+  encodeRecordRun,
+  encodeRecordSegment,
+  RecordReader,
+  readCatalogue,
+} from '../../../src/archive/format/index.js'
 import { verifyArchive } from '../../../src/archive/replay/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { describeArchive, summarizeArchive } from '../../../src/domain/problems/archive-summary.js'
@@ -7,6 +12,7 @@ import { checkStoredRecords } from '../../../src/extras/backup/stored-records.js
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { RecordsBuilder } from '../../../src/topics/partitions/records/records-builder.js'
 import * as wire from '../../../src/wire/index.js'
+import { runRestore } from '../archive/restore-command.js'
 import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf, swapObjects } from '../world/bucket.js'
@@ -31,11 +37,6 @@ async function archive(site: TopicSite, ...records: string[]) {
 
 const momentAgo = ({ cluster }: TopicSite) =>
   Date.UTC(2030, 0, 1) + Math.floor(cluster.clock.nowMs()) - 1000
-
-function retain(site: TopicSite, ms: number) {
-  const config = [{ name: 'retention.ms', value: String(ms) }]
-  return site.call('alterConfig', wire.AlterTopicConfigRequest.create({ name: 'orders', config }))
-}
 
 function statusOf({ cluster }: TopicSite, reachable = cluster.running): string {
   const reports = reachable.map((name) => {
@@ -211,6 +212,67 @@ test('a new writer continues where the last one stopped, and idle topics add no 
   expect(statusOf(site)).toMatch(/^up to date/)
 })
 
+/** Stores the archived records again, as a second writer does that found none, and then stopped. */
+async function addRivalRun(site: TopicSite) {
+  const { objects } = site.cluster.bucket
+  const reader = new RecordReader(readerOf(objects), undefined)
+  const [{ id: timeline }] = (await readCatalogue(readerOf(objects))).timelines
+  const [own] = await reader.runs(timeline)
+  const run = { timeline, writer: 'f'.repeat(16), startMs: momentAgo(site) + 999 }
+  const stamps = { sinceMs: run.startMs + 1, savedMs: run.startMs + 1, afterMs: 0 }
+  const chunks = []
+  for await (const chunk of reader.chunks(own)) chunks.push({ ...chunk, ...stamps })
+  for (const { key, bytes } of [encodeRecordRun(run, 0, []), encodeRecordSegment(run, chunks)])
+    objects.set(key, bytes)
+  await site.cluster.advance(10)
+  return run
+}
+
+test('a second writer that has stopped hides no later record', async () => {
+  const site = await archived(['first'])
+  await addRivalRun(site)
+  await archive(site, 'second')
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
+
+test("a writer moves on to a run after another writer's, since retention relies on their order", async () => {
+  const site = await archived(['first'])
+  const { timeline, writer } = await addRivalRun(site)
+  await archive(site, 'second')
+  await site.cluster.advance(70_000)
+  const reader = new RecordReader(readerOf(site.cluster.bucket.objects), undefined)
+  expect((await reader.runs(timeline)).map((run) => run.writer === writer)).toEqual([
+    false,
+    true,
+    false,
+  ])
+  expect(await problemsOf(site)).toEqual([])
+  await site.loseAll()
+  await site.expectRecords('first', 'second')
+})
+
+test('a plan says if the backup has records only from before a snapshot restore', async () => {
+  const site = await archived(['first'])
+  const { cluster } = site
+  const givesUp = async () => {
+    await cluster.stop('a')
+    return (await site.recover('a', { from: 'local', isDryRun: true })).givesUp.join()
+  }
+  cluster.wipeDisk('a')
+  const flags = [...cluster.flagsOf('a'), '--initial-cluster-token=restored']
+  await cluster.complete(runRestore(cluster.machine('a'), flags))
+  cluster.bucket.isUnreachable = () => true
+  await site.serve('a')
+  await cluster.advance(settleMs)
+  cluster.kill('a')
+  cluster.bucket.isUnreachable = () => false
+  expect(await givesUp()).toContain('orders/0 that the backup has only from another cluster')
+  await site.serve('a')
+  await cluster.advance(settleMs)
+  expect(await givesUp()).not.toContain('another cluster')
+})
+
 test('idle topics cause no requests to the backup', async () => {
   const idleRequests = async (cluster: SimulatedCluster) => {
     await cluster.advance(settleMs)
@@ -296,7 +358,7 @@ test('the status says if the backup omits records, without a problem', async () 
 
 test('records that expire during an outage leave a reported gap', async () => {
   const site = await archived(['first'])
-  await retain(site, 20_000)
+  await site.retain(20_000)
   site.cluster.bucket.isUnreachable = () => true
   await site.append('second')
   await site.cluster.advance(40_000)
@@ -443,7 +505,7 @@ test('going back in time finds records that have since expired on the disk', asy
   const site = await archived(['first', 'second'])
   const timeMs = momentAgo(site)
   await site.append('third')
-  await retain(site, 5000)
+  await site.retain(5000)
   await site.cluster.advance(90_000)
   await site.cluster.stop('a')
   await site.recover('a', { to: { kind: 'time', timeMs } })
@@ -528,7 +590,7 @@ test('a topic that is replaced during an outage is reported, as are the expired 
   await archive(site, 'second', 'third')
   await site.delete()
   await site.create()
-  await retain(site, 5000)
+  await site.retain(5000)
   await site.append('expired')
   await site.cluster.advance(40_000)
   site.cluster.bucket.isUnreachable = () => false

@@ -89,4 +89,26 @@ export const regressions = [
     steps:
       '1 backup auto topics: force a, blackout, slow-uploads, recover a any, race, start a, old-disk a',
   },
+  {
+    fault: 'a recovery is expected to use records from before a snapshot restore',
+    seed: 45000252,
+    steps: '3 backup auto wal users topics: restore-archive, wipe ab',
+  },
+  {
+    fault: 'accept-loss is expected to use records from before a snapshot restore',
+    seed: 45000252,
+    steps: '3 backup auto wal users topics: restore-archive, wipe b',
+  },
+  {
+    fault: 'two recoveries without a backup use the same revisions after a restore',
+    seed: 45001955,
+    steps:
+      '5 wal programs: start acd, partition bd, snapshot, blackout, recover e any, restore-file, recover a local, old-disk e, recover c any, partition b, blackout, prepare ae any, recover d any, old-disk c, partition bce, prepare de any',
+  },
+  {
+    fault: "a short-lived writer's chain of records hides that of the writer that goes on",
+    seed: 45001974,
+    steps:
+      '3 backup auto topics: rehearse, blackout, restore-stale 12, reassign b, race, backup-down',
+  },
 ]

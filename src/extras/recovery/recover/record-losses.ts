@@ -111,6 +111,12 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
     losses.push(
       `any records in ${naming(standings)} that reached the backup only after its last recovery`,
     )
+  // `snapshot restore` changes the cluster ID, and does not record which records it kept.
+  const saver = backup?.kind === 'data' && backup.hasRecords ? backup.history : undefined
+  if (saver && source && saver.clusterId !== source.clusterId && standings.length > 0)
+    losses.push(
+      `any records in ${naming(standings)} that the backup has only from another cluster, such as the one before a snapshot restore`,
+    )
   const othersOf = ([, { placement }]: (typeof standings)[number]) =>
     placement.hosts.flatMap((host) =>
       host.id === local.memberId || host.name === name ? [] : host.name,
