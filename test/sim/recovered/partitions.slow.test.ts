@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { runRestore } from '../archive/restore-command.js'
 import { put, read } from '../scenarios/requests.js'
 import { bucketUrl, swapObjects } from '../world/bucket.js'
 import { dataDirectory } from '../world/machine.js'
@@ -229,4 +230,27 @@ test('a machine without replicas shows a second recovery that a held partition h
     await cluster.advance(settleMs)
   }
   await site.expectRecords('one', 'two')
+})
+
+test('a plan says if the backup has records only from before a snapshot restore', async () => {
+  const site = await TopicSite.open({ flags: recordFlags, names: 'a' })
+  await site.append('first')
+  await site.cluster.advance(settleMs)
+  const { cluster } = site
+  const givesUp = async () => {
+    await cluster.stop('a')
+    return (await site.recover('a', { from: 'local', isDryRun: true })).givesUp.join()
+  }
+  cluster.wipeDisk('a')
+  const flags = [...cluster.flagsOf('a'), '--initial-cluster-token=restored']
+  await cluster.complete(runRestore(cluster.machine('a'), flags))
+  cluster.bucket.isUnreachable = () => true
+  await site.serve('a')
+  await cluster.advance(settleMs)
+  cluster.kill('a')
+  cluster.bucket.isUnreachable = () => false
+  expect(await givesUp()).toContain('orders/0 that the backup has only from another cluster')
+  await site.serve('a')
+  await cluster.advance(settleMs)
+  expect(await givesUp()).not.toContain('another cluster')
 })

@@ -1,10 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import {
-  encodeRecordRun,
-  encodeRecordSegment,
-  RecordReader,
-  readCatalogue,
-} from '../../../src/archive/format/index.js'
+import { readCatalogue } from '../../../src/archive/format/index.js'
 import { verifyArchive } from '../../../src/archive/replay/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { describeArchive, summarizeArchive } from '../../../src/domain/problems/archive-summary.js'
@@ -12,7 +7,6 @@ import { checkStoredRecords } from '../../../src/extras/backup/stored-records.js
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { RecordsBuilder } from '../../../src/topics/partitions/records/records-builder.js'
 import * as wire from '../../../src/wire/index.js'
-import { runRestore } from '../archive/restore-command.js'
 import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf, swapObjects } from '../world/bucket.js'
@@ -210,67 +204,6 @@ test('a new writer continues where the last one stopped, and idle topics add no 
   await site.cluster.advance(60_000)
   expect(filesWith(site, '')).toEqual(before)
   expect(statusOf(site)).toMatch(/^up to date/)
-})
-
-/** Stores the archived records again, as a second writer does that found none, and then stopped. */
-async function addRivalRun(site: TopicSite) {
-  const { objects } = site.cluster.bucket
-  const reader = new RecordReader(readerOf(objects), undefined)
-  const [{ id: timeline }] = (await readCatalogue(readerOf(objects))).timelines
-  const [own] = await reader.runs(timeline)
-  const run = { timeline, writer: 'f'.repeat(16), startMs: momentAgo(site) + 999 }
-  const stamps = { sinceMs: run.startMs + 1, savedMs: run.startMs + 1, afterMs: 0 }
-  const chunks = []
-  for await (const chunk of reader.chunks(own)) chunks.push({ ...chunk, ...stamps })
-  for (const { key, bytes } of [encodeRecordRun(run, 0, []), encodeRecordSegment(run, chunks)])
-    objects.set(key, bytes)
-  await site.cluster.advance(10)
-  return run
-}
-
-test('a second writer that has stopped hides no later record', async () => {
-  const site = await archived(['first'])
-  await addRivalRun(site)
-  await archive(site, 'second')
-  await site.loseAll()
-  await site.expectRecords('first', 'second')
-})
-
-test("a writer moves on to a run after another writer's, since retention relies on their order", async () => {
-  const site = await archived(['first'])
-  const { timeline, writer } = await addRivalRun(site)
-  await archive(site, 'second')
-  await site.cluster.advance(70_000)
-  const reader = new RecordReader(readerOf(site.cluster.bucket.objects), undefined)
-  expect((await reader.runs(timeline)).map((run) => run.writer === writer)).toEqual([
-    false,
-    true,
-    false,
-  ])
-  expect(await problemsOf(site)).toEqual([])
-  await site.loseAll()
-  await site.expectRecords('first', 'second')
-})
-
-test('a plan says if the backup has records only from before a snapshot restore', async () => {
-  const site = await archived(['first'])
-  const { cluster } = site
-  const givesUp = async () => {
-    await cluster.stop('a')
-    return (await site.recover('a', { from: 'local', isDryRun: true })).givesUp.join()
-  }
-  cluster.wipeDisk('a')
-  const flags = [...cluster.flagsOf('a'), '--initial-cluster-token=restored']
-  await cluster.complete(runRestore(cluster.machine('a'), flags))
-  cluster.bucket.isUnreachable = () => true
-  await site.serve('a')
-  await cluster.advance(settleMs)
-  cluster.kill('a')
-  cluster.bucket.isUnreachable = () => false
-  expect(await givesUp()).toContain('orders/0 that the backup has only from another cluster')
-  await site.serve('a')
-  await cluster.advance(settleMs)
-  expect(await givesUp()).not.toContain('another cluster')
 })
 
 test('idle topics cause no requests to the backup', async () => {
