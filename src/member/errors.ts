@@ -5,12 +5,12 @@ import { excerpt, shellWord } from '../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../base/errors/error-catalogue.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
-import { rejoinSteps } from '../domain/problems/recovery-steps.js'
+import { advise } from '../domain/remedies/advise.js'
 import type { DataExtent } from './admission/identity-gate.js'
 import type { MemberConfiguration } from './configuration/index.js'
 import type { Markers } from './data-directory/markers.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
-import { recoverCommand, recoveryAdvice } from './recover-command.js'
+import { recoverCommand } from './recover-command.js'
 
 type Flags = MemberConfiguration
 
@@ -19,12 +19,13 @@ export function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): str
 }
 
 /** A member does not start with only one of its two directories. */
-function startEmpty({ dataDirectory, walDirectory }: Flags): string {
-  if (dataDirectory === undefined) return 'start it'
+function startEmpty({ name, dataDirectory, walDirectory }: Flags): string {
+  const next = advise('replace-member', { name: shellWord(name) })
+  if (dataDirectory === undefined) return next
   const isInside =
     walDirectory === undefined || (walDirectory + sep).startsWith(dataDirectory + sep)
   const paths = isInside ? [dataDirectory] : [dataDirectory, walDirectory]
-  return `move ${paths.map(shellWord).join(' and ')} away, and start it`
+  return advise('move-directories-away', { paths: paths.map(shellWord).join(' and '), next })
 }
 
 export function startError(
@@ -39,7 +40,7 @@ export function startError(
 /** An empty member has found its cluster's data under another identity, and must start again. */
 export class OutdatedStart extends MetastoreError {
   constructor(flags: Flags, place: string) {
-    const message = `this member is empty, and its cluster's data is in ${place}; ${startEmpty(flags)} with --replace ${shellWord(flags.name)}`
+    const message = `this member is empty, and its cluster's data is in ${place}; ${startEmpty(flags)}`
     super('data-lost', message)
   }
 }
@@ -52,14 +53,14 @@ export class RecoveryChanged extends MetastoreError {
 }
 
 export function recoverAgainError(flags: Flags, problem: string): MetastoreError {
-  const steps = `1. Run: ${recoverCommand(flags)}\n2. Start the member.`
+  const steps = advise('recover-and-start', { command: recoverCommand(flags) })
   return startError(flags, 'data-directory-unusable', `${problem}\n${steps}`)
 }
 
 /** Adds the remedy for a member whose own files are incomplete or corrupt. */
 export function withDamageRemedy(cause: MetastoreError, flags: Flags): MetastoreError {
   if (flags.dataDirectory === undefined) return cause
-  const remedy = `If the paths are right and their disks are mounted, replace the damaged data:\n1. Run: ${recoverCommand(flags)}\n2. Start the member.`
+  const remedy = advise('recover-damaged-member', { command: recoverCommand(flags) })
   return new MetastoreError(cause.code, `${cause.message}\n${remedy}`, { cause })
 }
 
@@ -69,16 +70,16 @@ export function replacedError(flags: Flags, id: bigint, peerId?: bigint): Metast
   const problem =
     `member ${toHexId(id)} has already been bootstrapped, according to ${peer}; ` +
     'restarting it without its data could lose committed writes; ' +
-    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member`
+    advise('replace-empty-member', { name: shellWord(flags.name) })
   return startError(flags, 'data-lost', problem)
 }
 
 export function recordedLossError(flags: Flags, id: bigint, marker: string): MetastoreError {
   const problem =
     `member ${toHexId(id)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
-    `start it with --replace ${shellWord(flags.name)} to rejoin as a new member.\n` +
-    `To create a new, empty cluster instead, delete ${shellWord(marker)}\n` +
-    `If most members have lost their data, ${recoveryAdvice(flags)}`
+    `${advise('replace-empty-member', { name: shellWord(flags.name) })}.\n` +
+    `${advise('create-empty-cluster', { marker: shellWord(marker) })}\n` +
+    advise('recover-if-most-lost', { command: recoverCommand(flags) })
   return startError(flags, 'data-lost', problem)
 }
 
@@ -97,7 +98,7 @@ export function removedError(
   const steps =
     flags.dataDirectory === undefined
       ? `1. Run: ${addCommand(flags)}\n2. Start it with --initial-cluster-state=existing`
-      : `1. Run: ${recoverCommand(flags)}\n2. Start the member.`
+      : advise('recover-and-start', { command: recoverCommand(flags) })
   const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin:\n${steps}`
   return new MetastoreError(code, message)
 }
@@ -118,19 +119,18 @@ function wayBack(flags: Flags, { memberId, clusterId }: MemberIdentity, markers:
   const paths = (['removed', 'superseded'] as const).map((kind) =>
     shellWord(resolve(markers.pathOf(kind, memberId))),
   )
-  const inBackup = `, correct --backup-directory if it has changed, and delete any files continuous/${toHexId(clusterId)}-recovered and continuous/recovery from the backup`
-  const afterwards =
-    ' If the status then reports backup-not-current, delete continuous/current from the backup.'
-  return [
-    'If nobody has recovered this cluster, and that was a rehearsal or a copy, continue without a loss:',
-    `1. Stop the rehearsal${flags.backups?.continuous ? inBackup : ''}.`,
-    `2. On this machine, run: rm ${paths.join(' ')}`,
-    `3. Start the member.${flags.backups?.continuous ? afterwards : ''}`,
-  ].join('\n')
+  const mark = `continuous/${toHexId(clusterId)}-recovered`
+  const clean = advise('clean-rehearsed-backup', { mark, claim: 'continuous/recovery' })
+  const reclaim = advise('reclaim-rehearsed-backup', { file: 'continuous/current' })
+  return advise('resume-after-rehearsal', {
+    markers: paths.join(' '),
+    inBackup: flags.backups?.continuous ? `, ${clean}` : '',
+    afterwards: flags.backups?.continuous ? ` ${reclaim}` : '',
+  })
 }
 
 export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {
-  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; move its data directory and any --wal-dir away, and start it with --replace ${shellWord(name)}`
+  const message = `member ${toHexId(memberId)} has lost log entries that it had acknowledged; ${advise('replace-damaged-member', { name: shellWord(name) })}`
   return new MetastoreError('data-lost', message)
 }
 
@@ -142,7 +142,7 @@ export function noPeersError(): MetastoreError {
 export function noEtcdDataError(flags: Flags): MetastoreError {
   const message =
     `--migrate-from-etcd: data directory ${flags.dataDirectory} contains no etcd data; ` +
-    `correct --data-dir, use --replace ${shellWord(flags.name)} if this member has lost its data since the migration, or omit --migrate-from-etcd to create an empty cluster`
+    advise('find-etcd-data', { name: shellWord(flags.name) })
   return new MetastoreError('data-lost', message)
 }
 
@@ -160,7 +160,7 @@ export function restoreError(cause: MetastoreError): MetastoreError {
 
 /** Adds the remedy for a backup that is not restored automatically. */
 export function withManualRestore(cause: MetastoreError, flags: Flags): MetastoreError {
-  const message = `${cause.message}\nTo choose what to restore, ${recoveryAdvice(flags)}`
+  const message = `${cause.message}\n${advise('recover-to-choose', { command: recoverCommand(flags) })}`
   return new MetastoreError(cause.code, message, { cause })
 }
 
@@ -169,20 +169,11 @@ function chooseData(flags: Flags): string {
 }
 
 function keepOwn(flags: Flags): string {
-  return [
-    "To keep this member's data and lose theirs:",
-    '1. Stop all members.',
-    `2. On this machine, run: ${recoverCommand(flags)} --from local`,
-    rejoinSteps.replaceAll('`', ''),
-  ].join('\n')
+  return advise('keep-own-data', { command: recoverCommand(flags) })
 }
 
 function keepTheirs(flags: Flags): string {
-  return [
-    "To keep theirs and lose this member's:",
-    `1. On this machine, run: ${recoverCommand(flags)} --from cluster`,
-    '2. Start the member.',
-  ].join('\n')
+  return advise('keep-their-data', { command: recoverCommand(flags) })
 }
 
 /** For a member whose data does not belong with that of the peers. */
@@ -202,13 +193,13 @@ export function mismatchError(
 export function recordedMismatchError(flags: Flags, marker: string): MetastoreError {
   const problem =
     "its data and its peers' come from different bootstraps of the cluster, as an earlier start found.\n" +
-    `${chooseData(flags)}\nIf the others ran on the wrong volumes and have their own again, delete ${shellWord(marker)}`
+    `${chooseData(flags)}\n${advise('forget-mismatch', { marker: shellWord(marker) })}`
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
 /** Explains why the flag did not overcome an error. */
 export function withSpentForce(cause: MetastoreError, marker: string): MetastoreError {
-  const message = `${cause.message}\n--force-new-cluster has been used here, and applies again only after you delete ${marker}`
+  const message = `${cause.message}\n${advise('renew-spent-force', { marker })}`
   return new MetastoreError(cause.code, message)
 }
 

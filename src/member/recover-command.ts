@@ -3,7 +3,7 @@
 import { resolve } from 'node:path'
 import { shellWord } from '../base/encoding/quoting.js'
 import { hintOf } from '../domain/problems/kinds.js'
-import { anyRecoverCommand, recoverySteps, rejoinSteps } from '../domain/problems/recovery-steps.js'
+import { anyRecoverCommand, rejoinCommand, rejoinSteps } from '../domain/remedies/recovery-steps.js'
 import type { MemberConfiguration, SettingName } from './configuration/index.js'
 import { advertisedPeerUrls } from './configuration/index.js'
 
@@ -20,14 +20,9 @@ export function recoverCommand(flags: MemberConfiguration): string {
   return ['metastore recover', ...words].join(' ')
 }
 
-/** Completes a sentence such as "If they are lost, …". */
-export function recoveryAdvice(flags: MemberConfiguration): string {
-  return `recover with each member's own settings, ${recoverySteps(recoverCommand(flags))}`
-}
-
 /** Turns a remedy into a hint for the log, which may have this member's paths. */
 export function withOwnCommand(flags: MemberConfiguration, remedy: string): string {
-  const isForOthers = (line: string) => hintOf(rejoinSteps).includes(line)
+  const isForOthers = (line: string) => hintOf(rejoinSteps(rejoinCommand)).includes(line)
   return hintOf(remedy).replace(/.+/g, (line) =>
     isForOthers(line) ? line : line.replace(anyRecoverCommand, () => recoverCommand(flags)),
   )

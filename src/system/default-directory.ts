@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { systemFileSystem as files } from '../base/disk/file-system.js'
 import type { Logger } from '../base/logging/logger.js'
+import { advise } from '../domain/remedies/advise.js'
 import type { Configuration } from '../member/configuration/index.js'
 import { importRecordName } from '../member/data-directory/entries.js'
 import { etcdDatabasePath, readEtcdFiles } from '../member/data-directory/import-record.js'
@@ -37,7 +38,7 @@ export async function chooseDefaultDirectory(
   if (await files.exists(own).catch(() => true)) {
     if (migrates) {
       throw directoryError(
-        `--migrate-from-etcd: both ${directory} and ${own} exist; move ${own} away, or choose one with --data-dir`,
+        `--migrate-from-etcd: both ${directory} and ${own} exist; ${advise('choose-default-directory', { path: own })}`,
       )
     }
     logger.warn(`${unused}; pass it as --data-dir`, { directory })

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { remedies } from '../../src/domain/remedies/advise.js'
+import { render } from '../remedies/printed.js'
 import { listFiles } from '../tidy/source-tree.js'
 import { commandsIn, rejectionOf, unknownFlagsIn } from './command-check.js'
 import { pages, read } from './pages.js'
@@ -18,6 +20,10 @@ const deployed = listFiles('deploy', (name) =>
 )
 const messages = [
   ...sourceTexts.flatMap(({ path, literals }) => literals.map((text) => ({ path, text }))),
+  ...Object.entries(remedies).map(([id, remedy]) => ({
+    path: id,
+    text: render(remedy, computed).text,
+  })),
   ...deployed.map((path) => ({ path, text: read(path).replaceAll('{{ $exec }}', 'metastore') })),
 ]
 

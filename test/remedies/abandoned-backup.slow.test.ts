@@ -77,9 +77,9 @@ describe('members that lose everything, and still name the old backup', () => {
     const hint = await hintOf(cluster, 'a')
     await cluster.advance(30_000)
     for (const name of names) expect(cluster.machine(name).port).toBeUndefined()
-    const printed = remedyIn(hint, 'restart every member with').part(/with (\S+ \S+)\./)
+    const printed = remedyIn(hint, 'restart-with-moved-backup').flag('--backup-directory')
     await stopAll(cluster)
-    for (const name of names) cluster.launch(name, printed.split(' '))
+    for (const name of names) cluster.launch(name, printed)
     await expectOneCluster(cluster, 'new')
   })
 
@@ -89,7 +89,8 @@ describe('members that lose everything, and still name the old backup', () => {
     await recoverFrom(
       cluster,
       names,
-      remedyIn(await hintOf(cluster, 'a'), 'If that backup is lost'),
+      remedyIn(await hintOf(cluster, 'a'), 'restore-abandoned-backup'),
+      'backup',
     )
     await expectOneCluster(cluster, 'old')
     await write(cluster, 'recovered')
@@ -118,9 +119,11 @@ describe('members that lose everything, and still name the old backup', () => {
       const { action, givesUp } = await plan([], { from, isDryRun: true })
       expect([action, givesUp.join()]).toEqual(['seed', expect.stringContaining(newUrl)])
     }
-    const printed = remedyIn(unnamed.next[0], 'give every member').part(/member (\S+ \S+),/)
-    expect((await plan(printed.split(' '))).action).toBe('seed')
-    await cluster.start('a', printed.split(' '))
+    const printed = remedyIn(unnamed.next[0], 'recover-with-moved-backup').flag(
+      '--backup-directory',
+    )
+    expect((await plan(printed)).action).toBe('seed')
+    await cluster.start('a', printed)
     await expectOneCluster(cluster, 'new', ['a'])
   })
 
@@ -133,9 +136,7 @@ describe('members that lose everything, and still name the old backup', () => {
       })
     const { action, next } = await plan([])
     expect(action).toBe('reject')
-    const printed = remedyIn(next[0], 'give every member')
-      .part(/member (\S+ \S+),/)
-      .split(' ')
+    const printed = remedyIn(next[0], 'recover-with-moved-backup').flag('--backup-directory')
     expect((await plan(printed)).action).toBe('seed')
     await cluster.start('a', printed)
     await expectOneCluster(cluster, 'new', ['a'])
@@ -155,9 +156,11 @@ describe('members that lose everything, and still name the old backup', () => {
     const { plan } = await run([], { from: 'backup', keepsAccess: true })
     expect([plan.action, plan.next[0]]).toEqual(['reject', expect.stringContaining(newUrl)])
     const { start } = await run([], { from: 'backup' })
-    const printed = remedyIn(start.warnings[0], 'give every member').part(/member (--\S+ \S+),/)
-    expect((await run(printed.split(' '), { from: 'backup' })).start).toEqual({ warnings: [] })
-    await cluster.start('a', printed.split(' '))
+    const printed = remedyIn(start.warnings[0], 'recover-with-moved-backup').flag(
+      '--backup-directory',
+    )
+    expect((await run(printed, { from: 'backup' })).start).toEqual({ warnings: [] })
+    await cluster.start('a', printed)
     await expectOneCluster(cluster, 'new', ['a'])
   })
 

@@ -79,7 +79,7 @@ describe('recovery-disabled-auth', () => {
     expect(await reporting(cluster)).toEqual(['a', 'b'])
     await recoverAfterTotalLoss(cluster)
     expect(await reporting(cluster)).toEqual(['a'])
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'Run `metastore auth enable`, and')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'enable-auth-again')
     expect(remedy.command('auth')).toBe('auth enable')
     await enable(cluster, 'a')
     expect(await reporting(cluster)).toEqual([])
@@ -89,8 +89,8 @@ describe('recovery-disabled-auth', () => {
 
   test('ends for good once the operator confirms it, even through a follower', async () => {
     const cluster = await goneBack(enable)
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'If it is meant to be off, confirm')
-    expect(remedy.text).toContain('`etcdctl auth disable`')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'confirm-auth-off')
+    expect(remedy.commands).toEqual(['etcdctl auth disable'])
     await change(cluster, (await cluster.converged()) === 'a' ? 'b' : 'a', { disable: {} })
     expect(await reporting(cluster)).toEqual([])
     await restartAll(cluster)

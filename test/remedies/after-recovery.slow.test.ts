@@ -78,7 +78,7 @@ describe.each(setups)('recovery-incomplete %s', (_, flags) => {
 
   test('lasts until the members return, and not after a later removal', async () => {
     const cluster = await halfRecovered(flags)
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'On the machine of each missing member')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'recover-missing-members')
     await recoverAndStart(cluster, 'b', remedy.command('recover'))
     expect(await incomplete(cluster, 'b')).toEqual([
       'the cluster has 2 of its 3 voting members; still missing: c',
@@ -97,7 +97,7 @@ describe.each(setups)('recovery-incomplete %s', (_, flags) => {
     const cluster = await halfRecovered(flags)
     await recoverAgain(cluster)
     expect(await incomplete(cluster)).toEqual(bothMissing)
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'To keep a smaller cluster instead')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'keep-smaller-cluster')
     expect(remedy.command('member')).toBe('member remove NAME')
     await expect(remove(cluster, 7n)).rejects.toMatchObject({ code: 'member-not-found' })
     await removeAwaited(cluster, 'b')
@@ -191,20 +191,19 @@ describe.each(setups)('writes-stranded %s', (_, flags) => {
 
   test('the remedy can keep the former members', async () => {
     const { cluster, printed } = await reported()
-    await recoverFrom(cluster, 'bac', remedyIn(printed, 'On the former member with the highest'))
+    await recoverFrom(cluster, 'bac', remedyIn(printed, 'keep-stranded-writes'))
     await expectRecovered(cluster, 'majority')
     expect(await incomplete(cluster)).toEqual([])
   })
 
   test('the remedy can keep the recovered cluster', async () => {
     const { cluster, printed } = await reported()
-    const { steps } = remedyIn(printed, 'To keep this cluster and give their writes up')
-    const remedy = remedyIn(steps, '2. Run: `metastore recover --config-file FILE --from cluster`')
+    const remedy = remedyIn(printed, 'give-up-stranded-writes')
     await recoverAndStart(cluster, 'b', remedy.command('recover'))
     const details = await stranded(cluster)
     expect(details).toEqual(bothStranded.slice(1))
     const [, ID] = /ID (\w+)/.exec(details[0])
-    const removal = remedyIn(printed, 'For one that will not return').command('member', { ID })
+    const removal = remedy.command('member', { ID })
     await remove(cluster, BigInt(removal.replace('member remove ', '0x')))
     cluster.launch('c')
     await cluster.exited('c')

@@ -22,18 +22,21 @@ async function withLostMember() {
 
 test('a replacement clears member-unreachable', async () => {
   const { cluster, status, expectRecovered } = await withLostMember()
-  const remedy = remedyIn(await status(), 'Start it, or check the network and its certificates.')
-  await cluster.start('c', ...remedy.flag('--replace', { NAME: 'c' }))
+  const remedy = remedyIn(await status(), 'replace-or-remove-member')
+  const replace = remedy.flag('--replace', { NAME: 'c' })
+  const added = await cluster.as('admin', `member add c --peer-urls https://${cluster.host('c')}:1`)
+  expect([...remedyIn(added, 'replace-instead-of-adding').flag('--replace'), 'c']).toEqual(replace)
+  await cluster.start('c', ...replace)
   await expectRecovered(3)
 }, 120_000)
 
 test('a removal clears member-unreachable, and a new member no-fault-tolerance', async () => {
   const { cluster, status, expectRecovered } = await withLostMember()
-  const removal = remedyIn(await status(), 'If it is lost for good, start a replacement with')
+  const removal = remedyIn(await status(), 'replace-or-remove-member')
   await cluster.as('admin', removal.command('member remove', { NAME: 'c' }))
   expect(await status()).not.toContain('member-unreachable')
 
-  const growth = remedyIn(await status(), 'Grow a cluster of two to three with')
+  const growth = remedyIn(await status(), 'grow-cluster')
   const values = { NAME: 'c', URLS: `https://${cluster.host('c')}:${cluster.port + 1}` }
   await cluster.as('admin', growth.command('member add', values))
   await cluster.start('c')

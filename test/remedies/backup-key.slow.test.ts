@@ -39,7 +39,7 @@ test.for(faults.flatMap((each) => [restoring, scheduled].map((mode) => ({ ...eac
     expect(problemsOf('a')).toMatchObject([{ id: 'backup-key' }])
     expect(cluster.logs('a', "this member's keys do not match the backup")).toHaveLength(1)
 
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'Give the member a readable')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'give-backup-keys')
     giveKeys('a', oldKey)
     if (flags.length > 0) await restart('a', ...remedy.flag('--backup-key-file', { FILE: keyFile }))
     await cluster.until(() => problemsOf('a').length === 0, 2 * settleMs)
@@ -79,7 +79,7 @@ test('a key for an unencrypted backup needs a new URL', async () => {
   const withKey = `--backup-key-file=${keyFile}`
   await cluster.start('a', [withKey])
   await cluster.advance(settleMs)
-  const remedy = remedyIn(await remediesOf(cluster, 'a'), 'If the backup is not encrypted')
+  const remedy = remedyIn(await remediesOf(cluster, 'a'), 'start-new-backup')
   await restart('a', withKey, ...remedy.flag('--backup-directory', { BACKUP_URL: '/new' }))
   expect(await findingsOf(cluster, 'a')).toEqual([])
   expect(cluster.logs('a', 'saved backup').at(-1).fields.path).toMatch(/^\/new\//)
@@ -183,7 +183,7 @@ test.for(['gs://user:secret@bucket', 's3:/bucket'])(
       { id: 'backup-local', detail: expect.not.stringContaining('secret') },
     ])
     expect(cluster.logs('a', 'saved backup')).toHaveLength(1)
-    const remedy = remedyIn(findings[0].remedy, 'Restart the member with `--backup-directory')
+    const remedy = remedyIn(findings[0].remedy, 'correct-backup-url')
     await restart('a', ...remedy.flag('--backup-directory', { BACKUP_URL: bucketUrl }))
     expect(await findingsOf(cluster, 'a')).toEqual([])
     expect(cluster.bucket.objects.size).toBeGreaterThan(0)

@@ -47,10 +47,7 @@ test('a member from init that is back on an old disk restores the newer backup',
   renameSync(old, data)
   await cluster.start('a')
   await shows('status', 'at most 1 revision of the backup')
-  const remedy = remedyIn(
-    await cluster.as('admin', 'status --check'),
-    "To restore the backup's revisions",
-  )
+  const remedy = remedyIn(await cluster.as('admin', 'status --check'), 'choose-history')
   const command = remedy.command('recover', { FILE: cluster.path('a/metastore.yaml') })
   await cluster.stop('a')
   expect(await runLine(`${command} --yes`, {})).toMatchObject({ code: 0 })

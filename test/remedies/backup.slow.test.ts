@@ -72,14 +72,14 @@ async function startedEmpty() {
 
 test('backup-unused: restoring brings back the earlier data', async () => {
   const cluster = await startedEmpty()
-  const { steps } = remedyIn(printed(cluster), 'Restore the earlier data, or keep the new cluster')
-  await recoverFrom(cluster, 'abc', remedyIn(steps, "To restore the backup's revisions"))
+
+  await recoverFrom(cluster, 'abc', remedyIn(printed(cluster), 'choose-history'), 'backup')
   await expectRecovered(cluster, 'shared')
 })
 
 test('backup-unused: the new cluster can be kept', async () => {
   const cluster = await startedEmpty()
-  await recoverFrom(cluster, 'abc', remedyIn(printed(cluster), 'To keep this cluster and abandon'))
+  await recoverFrom(cluster, 'abc', remedyIn(printed(cluster), 'choose-history'), 'local')
   await expectRecovered(cluster, 'own own2')
 })
 
@@ -136,14 +136,13 @@ async function notCurrent(situation: string) {
 
 test.each(Object.keys(situations))('backup-not-current: restoring after %s', async (situation) => {
   const cluster = await notCurrent(situation)
-  await recoverFrom(cluster, 'a', remedyIn(printed(cluster), "To restore the backup's revisions"))
+  await recoverFrom(cluster, 'a', remedyIn(printed(cluster), 'choose-history'), 'backup')
   await expectRecovered(cluster, 'lacked lacked2 shared')
 })
 
 test.each(Object.keys(situations))('backup-not-current: keeping after %s', async (situation) => {
   const cluster = await notCurrent(situation)
-  const remedy = remedyIn(printed(cluster), 'To keep this cluster and abandon those revisions')
-  await recoverFrom(cluster, 'a', remedy)
+  await recoverFrom(cluster, 'a', remedyIn(printed(cluster), 'choose-history'), 'local')
   await expectRecovered(cluster, 'own shared')
 })
 
@@ -163,7 +162,7 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
   copy.start(settings)
   await cluster.advance(settleMs)
   await write(cluster, 'copy', 'test')
-  const remedy = remedyIn(printed(cluster), 'If this is only a copy or an unrelated cluster')
+  const remedy = remedyIn(printed(cluster), 'separate-backup-of-copy')
   await cluster.stop('copy')
   copy.start([...settings, ...remedy.flag('--backup-directory'), '/backups'])
   await cluster.advance(2 * settleMs)

@@ -73,8 +73,8 @@ test('the check fails after each rotation step until every member has its files'
     expect((await runLine('status', sourced('bash', cluster.path('admin/env')))).code).toBe(0)
     expect(await reception('b')).toBe('served')
 
-    const remedy = remedyIn(out, "Copy the `.crt` and `.key` files of each member's folder")
-    copy(['b', 'c'], [remedy.part(/`(\.\w+)` and/), remedy.part(/and `(\.\w+)`/)])
+    const remedy = remedyIn(out, 'copy-rotated-files')
+    copy(['b', 'c'], [remedy.values.certificates, remedy.values.keys])
     await expectClear()
   }
   expect([await reception('a'), await reception('b')]).toEqual(['closed', 'closed'])
@@ -145,7 +145,7 @@ test("without the old CA's key, a client folder works once the first step is cop
   await cluster.as('admin', 'user add shop --cert-only --write shop/')
   rmSync(cluster.path('admin'), { recursive: true })
   await cluster.setUp('cert rotate start')
-  remedyIn(await cluster.setUp('cert client shop'), 'works once the members have the files of')
+  remedyIn(await cluster.setUp('cert client shop'), 'await-first-rotation-step')
   copy(['a'])
   await expectClear()
   expect(await cluster.as('shop', 'put shop/k 1')).toBe('OK\n')
@@ -162,7 +162,7 @@ test('a rebuilt admin folder expects new keys only after that step, and an old c
     copy(['a'])
     await expectClear()
   }
-  remedyIn((await check('safe/admin')).out, 'If your `admin/` is an older copy, update it instead')
+  remedyIn((await check('safe/admin')).out, 'update-admin-folder')
   copyFolder('admin', 'safe/admin')
   await expectClear('safe/admin')
 
@@ -187,12 +187,12 @@ async function deployWithExpiringCas() {
 
 test('an expiring CA from init is extended, and then replaced', async () => {
   const { cluster, copy, expectClear, printed } = await deployWithExpiringCas()
-  const renewal = remedyIn(printed, 'In a cluster from `init`, run `metastore cert renew`')
+  const renewal = remedyIn(printed, 'extend-cas')
   await cluster.setUp(renewal.command('cert renew'))
-  copy(['a'], [renewal.part(/copy the `(\.\w+)` files/)])
+  copy(['a'], [renewal.values.extension])
   await expectClear()
 
-  let next = remedyIn(printed, 'To replace the CAs and keys too').command('cert rotate')
+  let next = remedyIn(printed, 'rotate-cas').command('cert rotate')
   for (let step = 0; step < 3; step++) {
     next = /&& metastore (cert rotate \w+)/.exec(await cluster.setUp(next))?.[1]
     copy(['a'])
@@ -203,7 +203,7 @@ test('an expiring CA from init is extended, and then replaced', async () => {
 
 test("an expiring CA is replaced with the operator's own", async () => {
   const { cluster, read, copy, expectClear, printed } = await deployWithExpiringCas()
-  remedyIn(printed, "With your own CA, add a new one to every member's and client's trusted CAs")
+  remedyIn(printed, 'replace-own-ca')
   const own = await Authority.create()
   const validity = { notBefore: daysFromNow(-1), notAfter: daysFromNow(365) }
   const cert = await renewCertificate(own.identity.cert, own.identity, validity)

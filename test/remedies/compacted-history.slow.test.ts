@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { createCluster, sourced } from '../support/init-cluster.js'
 import { runLine } from '../support/run-command.js'
 import { waitFor } from '../support/wait-for.js'
-import { remedyIn } from './printed.js'
+import { type Remedy, remedyIn } from './printed.js'
 
 test('the printed commands bring compacted values back from the backup', async () => {
   const cluster = await createCluster(['a'], { isEncrypted: true })
@@ -24,17 +24,19 @@ test('the printed commands bring compacted values back from the backup', async (
   const last = await put('app/port2 added')
   await isArchived('added')
   expect(await run(`compact ${last} --yes --force --json`)).toContain('"changed":true')
-  const stepsAfter = async (line: string) => {
-    const error = (await run(`${line} --yes`)).replaceAll(/^metastore: /gm, '')
-    const { steps } = remedyIn(error, 'If you have a continuous backup')
-    const filled = steps
-      .replace('BACKUP_URL', cluster.backupUrl)
-      .replace('PREFIX', 'app/')
-      .replaceAll(/(?<=output |import |< )old\S*/g, cluster.path)
-    return filled.match(/(?<=\d\. metastore ).*/g)
-  }
+  const errorOf = async (line: string) =>
+    (await run(`${line} --yes`)).replaceAll(/^metastore: /gm, '')
+  const stepsOf = ({ commands }: Remedy) =>
+    commands.map((command) =>
+      command
+        .replace('metastore ', '')
+        .replace('BACKUP_URL', cluster.backupUrl)
+        .replace('PREFIX', 'app/')
+        .replaceAll(/(?<=output |import |< )old\S*/g, cluster.path),
+    )
 
-  const [readKey, putKey] = await stepsAfter(`rollback app/port --exact --to ${good}`)
+  const error = await errorOf(`rollback app/port --exact --to ${good}`)
+  const [readKey, putKey] = stepsOf(remedyIn(error, 'put-key-from-backup'))
   expect(await run(readKey)).toContain('updated')
   const [line, file] = putKey.split(' < ')
   await runLine(line, sourced('sh', cluster.path('admin/env')), readFileSync(file, 'utf8'))
@@ -47,7 +49,7 @@ test('the printed commands bring compacted values back from the backup', async (
   ]) {
     await put('app/port 81')
     await put('app/port2 added')
-    const [read, preview] = await stepsAfter(failing)
+    const [read, preview] = stepsOf(remedyIn(await errorOf(failing), 'import-prefix-from-backup'))
     await run(read)
     expect(await run(preview)).toContain('0 added, 1 changed, 1 deleted')
     await run(preview.replace(' --dry-run', ''))

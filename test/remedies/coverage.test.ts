@@ -2,69 +2,94 @@
 
 import { parseSync } from 'rolldown/utils'
 import { expect, test } from 'vitest'
+import { remedies } from '../../src/domain/remedies/advise.js'
 import { read } from '../docs/pages.js'
-import { sourceTexts, textsOf } from '../docs/source-texts.js'
+import { sourceTexts } from '../docs/source-texts.js'
 import { listFiles, visit } from '../tidy/source-tree.js'
+import { findRemedy, render } from './printed.js'
 
-/** The sources of problems, startup errors and a member's hints. Errors in the settings change no data. */
-const advising =
-  /^src\/(domain\/problems|member(?!\/configuration)|extras|system|store\/engine|consensus)\//
+const ids = Object.keys(remedies)
 
-const destructiveCommand =
-  /--force|--replace\b|--restore-if-empty\b(?!:)|snapshot restore|metastore recover .* --from|member remove|accept-loss/
-const destructiveStep =
-  /(^|[.;:,] |\b(or|and|then) )(restore|force|replace|remove|delete|erase|wipe|discard|move) /i
-const isRemedy = (text: string) => destructiveCommand.test(text) || destructiveStep.test(text)
+/** The IDs that a folder's files pass to `callee`. One that is not a literal is returned as code. */
+function idsPassedTo(callee: string, position: number, folder: string): string[] {
+  const found: string[] = []
+  for (const path of listFiles(folder, (name) => name.endsWith('.ts'))) {
+    const source = read(path)
+    if (!source.includes(`${callee}(`)) continue
+    visit(parseSync(path, source).program, (node) => {
+      if (node.type !== 'CallExpression' || node.callee.name !== callee) return
+      const { value, start, end } = node.arguments[position]
+      found.push(value ?? source.slice(start, end))
+    })
+  }
+  return found
+}
 
-/** Texts that have such words, but tell nobody to change a member's data. */
-const harmless = [
-  'restore in progress',
-  'most changes of members need no new list',
-  'remove --confirm-first-start',
-  'omit --force-new-cluster on the next start',
-  'ignoring --force-new-cluster',
-  'ignores --force-new-cluster',
-  '--force-new-cluster has no effect',
+const followed = idsPassedTo('remedyIn', 1, 'test')
+
+test('a test follows every destructive remedy', () => {
+  expect(ids.filter((id) => remedies[id].isDestructive && !followed.includes(id))).toEqual([])
+})
+
+test('no test names an unknown remedy', () => {
+  expect(followed.filter((id) => !ids.includes(id))).toEqual([])
+})
+
+test('every remedy is declared once, and is used', () => {
+  const declared = listFiles('src/domain/remedies', () => true).flatMap(
+    (path) => read(path).match(/(?<=^ {2}'?)[a-z-]+(?='?: \w+[(<])/gm) ?? [],
+  )
+  expect(declared.sort()).toEqual(ids.toSorted())
+  expect(new Set(idsPassedTo('advise', 0, 'src'))).toEqual(new Set(ids))
+})
+
+test('the text of every remedy has its commands, and no other remedy has that text', () => {
+  const rendered = ids.map((id) => render(remedies[id], 'VALUE'))
+  for (const [at, { text, commands }] of rendered.entries()) {
+    expect(findRemedy(text, remedies[ids[at]])?.commands, ids[at]).toEqual(commands)
+  }
+  expect(new Set(rendered.map(({ text }) => text)).size).toBe(ids.length)
+})
+
+test('a remedy is found in any wording, but only with its command', () => {
+  const commands = ({ name }) => [`--replace ${name}`]
+  const text = ([replace], { path }) => `Move ${path} away.\nUse \`${replace}\`.`
+  const reworded = ([replace], { path }) => `pass ${replace} without ${path}`
+  const found = { commands: ['--replace a'], values: { name: 'a', path: '/d' } }
+  const printed = 'lost; move /d away.\n  Use --replace a'
+  expect(findRemedy(printed, { commands, text })).toMatchObject(found)
+  expect(findRemedy('pass --replace a without /d', { commands, text: reworded })).toMatchObject(
+    found,
+  )
+  expect(findRemedy(printed, { commands, text: reworded })).toBeUndefined()
+  expect(findRemedy(printed.replace('replace', 'name'), { commands, text })).toBeUndefined()
+})
+
+const dangerous = /--force|--replace\b|snapshot restore|member remove|accept-loss/
+/** The remedies themselves, and the help. */
+const mayAdvise = /^src\/(domain\/remedies|cli\/parsing|member\/configuration\/settings)\//
+/** A command's name on its own, or as the prefix of its errors. */
+const commandName = /^(snapshot restore|member remove|topic accept-loss|--force-new-cluster)(: |$)/
+
+/** Texts that name such a command or flag without advising it. */
+const mentions = [
+  'metastore topic accept-loss --partition … -- …',
+  'metastore topic accept-loss … --partition …',
+  'contains etcd data that is not a fresh snapshot restore; …',
+  'any records in … that the backup has only from another cluster, such as the one before a snapshot restore',
+  'the partition was restarted from another replica by accept-loss',
+  'removing all other members from the cluster; omit --force-new-cluster on the next start',
+  'ignoring --force-new-cluster, which the previous start had too',
+  'member … ignores --force-new-cluster',
+  '--force-new-cluster has no effect: the member has no data',
   '--force-new-cluster is set',
   '--replace is set',
 ]
 
-/** The phrases with which the tests of this folder read a remedy. */
-function openingsIn(path: string, source: string): string[] {
-  const openings: string[] = []
-  visit(parseSync(path, source).program, (node) => {
-    if (node.type !== 'CallExpression' || node.callee.name !== 'remedyIn') return
-    if (typeof node.arguments[1]?.value === 'string') openings.push(node.arguments[1].value)
-  })
-  return openings
-}
-
-const unfollowed = (texts: readonly string[], openings: readonly string[]) =>
-  texts.filter((text) => isRemedy(text) && !openings.some((each) => text.includes(each)))
-
-const messages = sourceTexts.filter(({ path }) => advising.test(path))
-
-test('a new remedy is found until a test follows it', () => {
-  const { literals } = textsOf(
-    'a.ts',
-    'fail(`\x24{path} is stale; delete it`); fail("start it with " + "--replace"); log("failed to delete a file")',
-  )
-  expect(unfollowed(literals, [])).toEqual(['… is stale; delete it', 'start it with --replace'])
-  const openings = openingsIn('a.ts', "remedyIn(error.message, 'is stale'); expect('start it')")
-  expect(unfollowed(literals, openings)).toEqual(['start it with --replace'])
-})
-
-test('a test follows every remedy that restores, forces, replaces, removes or deletes', () => {
-  const openings = listFiles('test/remedies', (name) => name.endsWith('.ts')).flatMap((path) =>
-    openingsIn(path, read(path)),
-  )
-  const missing = messages.flatMap(({ path, literals }) =>
-    unfollowed(literals, [...openings, ...harmless]).map((text) => `${path}: ${text}`),
-  )
-  expect(missing).toEqual([])
-})
-
-test('every exemption is still needed', () => {
-  const remedies = messages.flatMap(({ literals }) => literals.filter(isRemedy))
-  expect(harmless.filter((each) => !remedies.some((text) => text.includes(each)))).toEqual([])
+test('only a declared remedy advises a destructive command or flag', () => {
+  const naming = sourceTexts
+    .filter(({ path }) => !mayAdvise.test(path))
+    .flatMap(({ literals }) => literals)
+    .filter((text) => text.includes(' ') && dangerous.test(text.replace(commandName, '')))
+  expect(naming.sort()).toEqual(mentions.toSorted())
 })

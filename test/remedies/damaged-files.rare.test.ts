@@ -22,7 +22,7 @@ async function withDamagedDatabase(names: string[], hasBackup = false) {
   await database.del(internalPrefix + formatName)
   await database.close()
   const { message } = await cluster.start('a', manual).catch((error) => error)
-  const remedy = remedyIn(message, "move this member's data and WAL directories away")
+  const remedy = remedyIn(message, 'replace-damaged-database')
   await rename(cluster.path('a/data'), cluster.path('a/old'))
   return { cluster, remedy }
 }
@@ -58,10 +58,13 @@ test('a member does not need the partition data that it set aside', async () => 
     await using served = await start()
     const status = () => runLine('status', { ETCDCTL_ENDPOINTS: served.url })
     await waitFor('the loss', async () => (await status()).err.includes('partitions-lost'))
-    await run(served, 'topic accept-loss orders --partition 0')
+    const hints = () =>
+      served.lines.flatMap(({ level, fields }) => (level === 'error' && fields.hint) || [])
+    await waitFor('the hint', () => hints().length > 0)
+    await run(served, remedyIn(hints()[0], 'start-replicas-or-accept-loss').command('topic'))
     const logged = () => served.lines.find(({ message }) => message.includes('aside'))
     await waitFor('the warning', () => logged() !== undefined)
-    remedyIn(logged().message, 'moved partition data aside; delete it')
+    remedyIn(logged().message, 'delete-set-aside-data')
     await rm(logged().fields.path, { recursive: true })
   }
   await using served = await start()

@@ -63,7 +63,7 @@ describe('writes-lost', () => {
     await cluster.start('a')
     expect(await lostWrites(cluster, 'a')).toMatchObject(reported)
 
-    await recoverFrom(cluster, 'abc', remedyIn(printed, 'On the member that has the writes, run'))
+    await recoverFrom(cluster, 'abc', remedyIn(printed, 'keep-lost-writes'))
     await cluster.stop('a')
     await cluster.start('a')
     await expectRecovered(cluster, 'acknowledged')
@@ -83,8 +83,8 @@ describe('writes-lost', () => {
     expect([...types]).toEqual([])
 
     await cluster.stop('a')
-    const { steps } = remedyIn(printed, 'To give those writes up instead')
-    await recoverAndStart(cluster, 'a', remedyIn(steps, 'On its machine, run').command('recover'))
+
+    await recoverAndStart(cluster, 'a', remedyIn(printed, 'give-up-lost-writes').command('recover'))
     await replaced(cluster, 'a', id)
     await expectRecovered(cluster, 'later')
   })
@@ -169,10 +169,7 @@ describe('data-corrupt', () => {
   test('a member that differs from the majority is replaced', async () => {
     const { cluster, id } = await withWrongValueOnB(['a', 'b', 'c'])
     const { message } = await cluster.exited('b')
-    const remedy = remedyIn(
-      message,
-      'differs from that of the other members; move its data directory and any --wal-dir away',
-    )
+    const remedy = remedyIn(message, 'replace-damaged-member')
     cluster.wipeDisk('b')
     cluster.launch('b', remedy.flag('--replace', { NAME: 'b' }))
     await replaced(cluster, 'b', id)
@@ -181,9 +178,9 @@ describe('data-corrupt', () => {
 
   test('clears without a majority once the right member continues alone', async () => {
     const { cluster } = await withWrongValueOnB(['a', 'b'])
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'On one whose data is right')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'continue-from-one-member')
     await recoverFrom(cluster, 'ab', remedy)
-    expect(remedy.steps).toContain('`etcdctl alarm disarm`')
+    expect(remedy.commands).toContain('etcdctl alarm disarm')
     const store = cluster.store('a')
     for (const alarm of (await cluster.complete(store.alarm({}))).alarms) {
       await cluster.complete(store.alarm({ ...alarm, action: AlarmAction.DEACTIVATE }))
@@ -213,7 +210,7 @@ test('partitions-lost clears once the loss is accepted', async () => {
   await using server = await createMetastore(options)
   const status = () => run(server, 'status')
   await expect.poll(status, { timeout: 10_000 }).toContain('lost data')
-  const remedy = remedyIn(await status(), 'Start any member that is down. Otherwise, find them')
+  const remedy = remedyIn(await status(), 'find-lost-partitions')
   const described = await run(server, remedy.command('topic describe', { TOPIC: 'orders' }))
   const [, NUMBER] = /--partition (\d+)/.exec(described)
   await run(server, remedy.command('topic accept-loss', { TOPIC: 'orders', NUMBER }))

@@ -4,11 +4,12 @@ import { randomInt } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { remedies } from '../../src/domain/remedies/advise.js'
 import { entryPoint } from '../support/member-process.js'
 import { bash, openShell } from '../support/shell-session.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
-import { remedyIn } from './printed.js'
+import { findRemedy, remedyIn } from './printed.js'
 
 const timeoutMs = 120_000
 
@@ -64,7 +65,7 @@ test('a cluster from init survives the loss of its quorum, and then of all volum
 
   await crash('b', 'c')
   await run('rm -r b/data c/data')
-  const noQuorum = remedyIn(await statusWith(/no-quorum/), 'If they are lost for good')
+  const noQuorum = remedyIn(await statusWith(/no-quorum/), 'recover-without-quorum')
   await run('kill $pid_a; wait $pid_a')
   for (const name of ['a', 'b', 'c']) {
     await run(`metastore ${noQuorum.command('recover', { FILE: `${name}/metastore.yaml` })} --yes`)
@@ -84,9 +85,11 @@ test('a cluster from init survives the loss of its quorum, and then of all volum
   expect(waiting).not.toContain(folder.path)
   for (const name of ['a', 'b']) {
     const log = () => readFileSync(join(folder.path, `${name}.log`), 'utf8')
-    await waitFor('the hint', () => log().includes('gone for good'), timeoutMs)
-    const { hint } = JSON.parse(log().match(/^.*gone for good.*$/m)[0])
-    const remedy = remedyIn(hint, 'If they are gone for good')
+    const hints = () =>
+      (log().match(/^{.*"hint".*}$/gm) ?? []).map((line) => JSON.parse(line).hint).join('\n')
+    const isPrinted = () => findRemedy(hints(), remedies['recover-if-others-gone']) !== undefined
+    await waitFor('the hint', isPrinted, timeoutMs)
+    const remedy = remedyIn(hints(), 'recover-if-others-gone')
     await run(`kill $pid_${name}; wait $pid_${name} || true`)
     await run(`metastore ${remedy.command('recover')} --yes`)
     await start(name)

@@ -39,10 +39,7 @@ describe('a leftover --force-new-cluster', () => {
     await expectRecovered(cluster, 'new')
     expect(cluster.store('a').isForcedStart).toBe(false)
 
-    const remedy = remedyIn(
-      await remediesOf(cluster, 'b'),
-      'Remove `--force-new-cluster` from its settings',
-    )
+    const remedy = remedyIn(await remediesOf(cluster, 'b'), 'drop-force-flag')
     await cluster.stop('a')
     await cluster.start('a')
     await expectRecovered(cluster, 'new')
@@ -57,10 +54,10 @@ describe('a leftover --force-new-cluster', () => {
     await stopAll(cluster)
     await cluster.start('a', force)
     const [{ fields }] = cluster.logs('a', ignoring)
-    const remedy = remedyIn(fields.hint, 'remove the flag; to force a new cluster again')
+    const remedy = remedyIn(fields.hint, 'force-again')
     await cluster.stop('a')
     if (step === 'start') await cluster.start('a').then(() => cluster.stop('a'))
-    else cluster.machine('a').disk.erase(remedy.part(/delete (\S+),/))
+    else cluster.machine('a').disk.erase(remedy.values.marker)
     await cluster.start('a', remedy.flag('--force-new-cluster'))
     await expectRecovered(cluster, 'old')
   })
@@ -76,9 +73,9 @@ describe('a leftover --force-new-cluster', () => {
     cluster.launch('a')
     expect(await cluster.exited('a')).toMatchObject({ code: 'bootstrap-mismatch' })
     const error = await cluster.start('a').catch((error) => error)
-    const remedy = remedyIn(error.message, '--force-new-cluster has been used here')
+    const remedy = remedyIn(error.message, 'renew-spent-force')
     await stopAll(cluster)
-    cluster.machine('a').disk.erase(remedy.part(/delete (\S+)$/))
+    cluster.machine('a').disk.erase(remedy.values.marker)
     await cluster.start('a')
     await expectRecovered(cluster, 'value')
   })
@@ -156,10 +153,7 @@ describe('forcing a member that never received its data', () => {
 
   test.each(engineFlags)('is rejected, and the loader still has it (%s)', async (engine) => {
     const { cluster, printed } = await interruptedRestore(engine)
-    remedyIn(
-      printed,
-      "this member has never received the cluster's data; start it without the flag",
-    )
+    remedyIn(printed, 'start-without-force')
     for (const name of names) cluster.launch(name)
     await cluster.advance(5000)
     await expectRecovered(cluster, 'saved')
@@ -168,7 +162,7 @@ describe('forcing a member that never received its data', () => {
   test('is rejected, and the archive still has it', async () => {
     const { cluster, loader, printed } = await interruptedRestore('--engine=level')
     cluster.wipeDisk(loader)
-    await recoverInTurn(cluster, names, remedyIn(printed, 'If none is left'))
+    await recoverInTurn(cluster, names, remedyIn(printed, 'recover-if-none-left'))
     await cluster.advance(5000)
     await expectRecovered(cluster, 'saved')
   })
@@ -179,16 +173,13 @@ describe('forcing a member that never received its data', () => {
       await writeStoppedEtcd(cluster.machine(name).disk, clusterFlags(name, names), { key: 'etcd' })
     }
     const [, other] = await interruptLoad(cluster)
-    const remedy = remedyIn(
-      await rejection(cluster, other),
-      "delete everything but etcd's files from their data directories",
-    )
+    const remedy = remedyIn(await rejection(cluster, other), 'return-to-etcd')
     for (const name of names) {
       const { disk } = cluster.machine(name)
       const entries = [...disk.copy(dataDirectory).keys()].flatMap(
         (path) => path.split('/')[3] ?? [],
       )
-      expect(entries).toContain(remedy.part(/including (\w+)/))
+      expect(entries).toContain(remedy.values.guard)
       for (const entry of entries) if (entry !== 'member') disk.erase(`${dataDirectory}/${entry}`)
       expect(etcdStartOn(disk, dataDirectory)).toBe('serves')
     }
@@ -208,7 +199,7 @@ describe('forcing a member that never received its data', () => {
     cluster.network.carry = () => {}
     await cluster.start('b')
     await stopAll(cluster)
-    const remedy = remedyIn(await rejection(cluster, 'b'), 'If none is left')
+    const remedy = remedyIn(await rejection(cluster, 'b'), 'recover-if-none-left')
     place(cluster.machine('b').disk, '/backups/saved.db', file)
     await recoverAndStart(cluster, 'b', `${remedy.command('recover')} --from /backups/saved.db`)
     expect(await read(cluster, 'b', 'key')).toBe('saved')

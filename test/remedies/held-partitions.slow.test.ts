@@ -59,7 +59,7 @@ test('midway, the status names the machines to come, and has one next step', asy
     ])
     const printed = await remediesOf(cluster, 'a')
     expect(printed).not.toMatch(/accept-loss|member add/)
-    const command = remedyIn(printed, 'On the machine of each missing member').command('recover')
+    const command = remedyIn(printed, 'recover-missing-members').command('recover')
     await recoverAndStart(cluster, next, command)
   }
   await cluster.advance(5000)
@@ -92,9 +92,7 @@ test('keys are served while partitions wait, and the awaited machine brings the 
 
 test('removing the machines ends the wait, and one that returns is asked first', async () => {
   const { site, partition, printed } = await withLaggingSeed()
-  expect(remedyIn(printed, 'To continue without a machine').command('member')).toBe(
-    'member remove NAME',
-  )
+  expect(remedyIn(printed, 'continue-without-machine').command('member')).toBe('member remove NAME')
   await removeAwaited(site, 'b')
   expect(await waitingOf(site)).toBe('orders/0-2: waiting for c')
   await removeAwaited(site, 'c')
@@ -107,7 +105,7 @@ test('removing the machines ends the wait, and one that returns is asked first',
 
 test('accepting the loss continues one partition', async () => {
   const { site, printed } = await withLaggingSeed()
-  const command = remedyIn(printed, 'To continue one partition').command('topic')
+  const command = remedyIn(printed, 'continue-one-partition').command('topic')
   expect(command).toBe('topic accept-loss TOPIC --partition NUMBER')
   const preview = await TopicPreview.read(
     (_, request) => site.call('describe', DescribeTopicRequest.create(request)),

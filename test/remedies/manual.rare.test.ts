@@ -60,7 +60,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
     'metastore recover --yes --config-file copy/metastore.yaml',
     timeout,
   )
-  const advice = remedyIn(output, 'to rehearse, create a separate cluster').part(/: (metastore .*)/)
+  const advice = remedyIn(output, 'rehearse').commands.join(' && ')
   await run('mkdir again; cd again')
   await run(`${advice.replace('.31', '.32')} --yes; cd ..`)
   await run('cd ..; . admin/env')

@@ -61,12 +61,8 @@ test.for(['running', 'stopped'])(
     if (state === 'running') empty()
     else await restart(cluster, empty)
     expect(await countMissing(cluster)).toBe(1)
-    const remedy = remedyIn(
-      await remediesOf(cluster, 'a'),
-      'If you emptied or replaced the backup on purpose',
-    )
-    const accept = () =>
-      cluster.machine('a').disk.erase(`${dataDirectory}/${remedy.part(/delete `(.*?)`/)}`)
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'accept-missing-backup')
+    const accept = () => cluster.machine('a').disk.erase(`${dataDirectory}/${remedy.values.file}`)
     if (state === 'running') accept()
     else await restart(cluster, accept)
     await cluster.advance(settleMs)
@@ -136,7 +132,7 @@ test('a damaged segment is replaced once it is moved out of the backup', async (
   const segment = [...objects.keys()].filter((name) => name.endsWith('.seg')).at(-2)
   await restart(cluster, () => objects.set(segment, Buffer.from(objects.get(segment)).fill(0, 20)))
   await cluster.advance(settleMs)
-  remedyIn(await remediesOf(cluster, 'a'), 'move the damaged files out of the backup')
+  remedyIn(await remediesOf(cluster, 'a'), 'remove-damaged-backup-files')
   const problems = (await verify(readerOf(objects))).join()
   for (const name of objects.keys()) if (problems.includes(name)) objects.delete(name)
   await cluster.advance(70_000)

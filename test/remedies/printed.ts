@@ -1,39 +1,69 @@
+// Finds a declared remedy in what metastore printed, whatever its wording.
+
 import { expect } from 'vitest'
-import { commandsIn } from '../docs/command-check.js'
+import { remedies } from '../../src/domain/remedies/advise.js'
+import { anyRecoverCommand } from '../../src/domain/remedies/recovery-steps.js'
+
+export type Remedy = ReturnType<typeof remedyIn>
 
 /**
- * Reads a remedy from what metastore printed: the text from `opening` to the end of its line.
- * `opening` must be a string literal, because coverage.test.ts looks for it in the source's messages.
+ * Asserts that the remedy was printed, and returns its printed commands and values.
+ * `id` must be a string literal, because coverage.test.ts looks for it.
  */
-export function remedyIn(printed: string, opening: string) {
-  expect(printed).toContain(opening)
-  const [steps, text] = /^(.*)(?:\n(?: *\d\. | {3}).*)*/.exec(
-    printed.slice(printed.indexOf(opening)),
-  )
+export function remedyIn(printed: string, id: keyof typeof remedies) {
+  const found = findRemedy(printed, remedies[id])
+  expect(found, `the remedy ${id} in: ${printed}`).toBeDefined()
+  const pick = (name: string, placeholders: Record<string, string>) => {
+    const line = found.commands
+      .map((command) => command.replace(/^metastore /, ''))
+      .find((command) => `${command} `.startsWith(`${name} `))
+    expect(line, `${name} among: ${found.commands}`).toBeDefined()
+    return line.replace(/\b[A-Z_]{2,}\b/g, (word) => placeholders[word] ?? word)
+  }
   return {
-    text,
-    /** The same, with the numbered steps that follow it. */
-    steps,
-    /** The arguments of the first printed command that starts with `name`. `values` fill its placeholders. */
-    command(name: string, values: Record<string, string> = {}): string {
-      const found = commandsIn(steps).find((line) => line.startsWith(name))
-      expect(found, `a command "${name}" in: ${steps}`).toBeDefined()
-      return fill(found, values)
-    },
-    /** The first printed mention of a flag, with its placeholder or attached value, as arguments. */
-    flag(name: string, values: Record<string, string> = {}): string[] {
-      const [found] =
-        new RegExp(`${name}(?![\\w-])(?:=[^\\s\`,;]+| [A-Z_]{2,}\\b)?`).exec(text) ?? []
-      expect(found, `${name} in: ${text}`).toBeDefined()
-      return fill(found, values).split(' ')
-    },
-    /** The first group of `pattern`, such as a path to delete. */
-    part(pattern: RegExp): string {
-      expect(text).toMatch(pattern)
-      return pattern.exec(text)[1]
-    },
+    ...found,
+    /** The arguments of the first command that starts with `name`, with its placeholders filled. */
+    command: (name: string, placeholders = {}) => pick(name, placeholders),
+    /** A flag and any value, as arguments. */
+    flag: (name: string, placeholders = {}) => pick(name, placeholders).split(' '),
   }
 }
 
-const fill = (line: string, values: Record<string, string>) =>
-  line.replace(/\b[A-Z_]{2,}\b/g, (placeholder) => values[placeholder] ?? placeholder)
+/** Renders the remedy with markers in place of its commands and values, and matches the result. */
+export function findRemedy(printed: string, { commands, text }) {
+  const markers = new Proxy({}, { get: (_, name) => `«value:${String(name)}»` })
+  const declared: string[] = commands?.(markers) ?? []
+  const marked = declared.map((command, at) => `«command:${at}»${command}«end»`)
+  const groups: string[][] = []
+  // A hint in the log has no backticks, capital or full stop, and has the member's own command.
+  const template = text(marked, markers)
+    .replaceAll('`', '')
+    .replace(/\.$/, '')
+    .replaceAll(anyRecoverCommand, 'metastore recover «any»')
+  const source = template
+    .replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
+    .replace(/\n */g, '\\n *')
+    .replace(/«(\w+)(?::(\w+))?»/g, (_, kind: string, name: string) => {
+      if (name !== undefined) groups.push([kind, name])
+      return { command: '(', end: ')', value: '(.*?)', any: '.+?' }[kind]
+    })
+  const end = /«(value:\w+|any)»(«end»)?$/.test(template) ? '\\.?$' : '(?![\\w-])'
+  const match = new RegExp(`(?<![\\w-])${source}${end}`, 'im').exec(printed.replaceAll('`', ''))
+  if (match === null) return undefined
+  const captured = (wanted: string) =>
+    groups.flatMap(([kind, name], at) => (kind === wanted ? [[name, match[at + 1]]] : []))
+  const printedCommands = Object.fromEntries(captured('command'))
+  return {
+    text: match[0],
+    /** In the order of their declaration. */
+    commands: declared.map((_, at): string => printedCommands[at]),
+    values: Object.fromEntries(captured('value')) as Record<string, string>,
+  }
+}
+
+/** The text and commands of a remedy, with `value` for each of its values. */
+export function render({ commands, text }, value: string): { text: string; commands: string[] } {
+  const values = new Proxy({}, { get: () => value })
+  const lines = commands?.(values) ?? []
+  return { text: text(lines, values), commands: lines }
+}

@@ -4,9 +4,8 @@ import { expect } from 'vitest'
 import { recover } from '../../src/extras/recovery/recover/recover.js'
 import type { SimulatedCluster } from '../sim/simulated-cluster.js'
 import { configurationOf } from '../sim/world/machine.js'
-import { remedyIn } from './printed.js'
+import type { Remedy } from './printed.js'
 import { stopAll } from './simulated-operator.js'
-import type { Remedy } from './startup-steps.js'
 
 const anyFile = '--config-file FILE'
 
@@ -37,9 +36,6 @@ export async function recoverInTurn(
   names: Iterable<string>,
   remedy: Remedy,
 ) {
-  expect(remedy.steps).toMatch(
-    /in turn.*\n1\. Stop the member\.\n2\. Run: .*\n3\. Start the member/,
-  )
   const printed = remedy.command('recover')
   for (const name of names) {
     await cluster.stop(name)
@@ -56,9 +52,14 @@ export async function recoverFrom(
   cluster: SimulatedCluster,
   [first, ...others]: Iterable<string>,
   remedy: Remedy,
+  source = 'local',
 ) {
-  const rejoin = remedyIn(remedy.steps, 'On each other machine, run').command('recover')
+  const commandFor = (from: string) => {
+    const command = remedy.commands.find((each) => each.includes(` --from ${from}`))
+    expect(command, `--from ${from} among: ${remedy.commands}`).toBeDefined()
+    return command.replace('metastore ', '')
+  }
   await stopAll(cluster)
-  await recoverAndStart(cluster, first, remedy.command('recover'))
-  for (const name of others) await recoverAndStart(cluster, name, rejoin)
+  await recoverAndStart(cluster, first, commandFor(source))
+  for (const name of others) await recoverAndStart(cluster, name, commandFor('cluster'))
 }

@@ -92,7 +92,7 @@ describe('a replaced member', () => {
 
   test('joins the recovered cluster as its error says', async () => {
     const cluster = await twoMachines()
-    const remedy = remedyIn(await expectNoStart(cluster, 'a'), 'To keep theirs')
+    const remedy = remedyIn(await expectNoStart(cluster, 'a'), 'keep-their-data')
     await recoverAndStart(cluster, 'a', remedy.command('recover'))
     await expectServing(cluster, 'a', 'new')
     await expectRecovered(cluster, 'new')
@@ -100,7 +100,7 @@ describe('a replaced member', () => {
 
   test('continues from its own data as its error says', async () => {
     const cluster = await twoMachines()
-    const remedy = remedyIn(await expectNoStart(cluster, 'a'), "To keep this member's data")
+    const remedy = remedyIn(await expectNoStart(cluster, 'a'), 'keep-own-data')
     await recoverFrom(cluster, 'ax', remedy)
     await cluster.stop('a')
     await cluster.start('a')
@@ -371,11 +371,8 @@ describe('a drill does not stop production', () => {
     for (const name of names) cluster.kill(name, 'power')
     for (const name of names) cluster.launch(name)
     await expectIgnored(cluster)
-    const remedy = remedyIn(
-      await remediesOf(cluster, 'a'),
-      'If a rehearsal or a copy has used this backup',
-    )
-    for (const key of remedy.part(/delete the files `(.*?)` from/).split('` and `'))
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'delete-rehearsal-marks')
+    for (const key of [remedy.values.mark, remedy.values.claim])
       expect(cluster.bucket.objects.delete(key)).toBe(true)
     await cluster.advance(30_000)
     await expectRecovered(cluster, 'old')
@@ -407,17 +404,15 @@ describe('a drill does not stop production', () => {
     await cluster.stop('a')
     swapObjects(cluster.bucket, await drill(cluster))
     const message = await expectNoStart(cluster, 'a')
-    const { steps } = remedyIn(message, 'If nobody has recovered this cluster')
-    expect(message.indexOf(steps)).toBeLessThan(message.indexOf('metastore recover'))
-    const { text } = remedyIn(steps, ', correct --backup-directory if it has changed')
-    for (const key of text.match(/continuous\/\S+/g))
-      expect(cluster.bucket.objects.delete(key)).toBe(true)
-    for (const path of /run: rm (.*)/.exec(steps)[1].split(' '))
-      cluster.machine('a').disk.erase(path)
+    const { text, values } = remedyIn(message, 'resume-after-rehearsal')
+    expect(message.indexOf(text)).toBeLessThan(message.indexOf('metastore recover'))
+    const { mark, claim } = remedyIn(values.inBackup, 'clean-rehearsed-backup').values
+    for (const key of [mark, claim]) expect(cluster.bucket.objects.delete(key)).toBe(true)
+    for (const path of values.markers.split(' ')) cluster.machine('a').disk.erase(path)
     await cluster.start('a')
     await expectServing(cluster, 'a', 'old')
-    const last = remedyIn(steps, 'If the status then reports backup-not-current')
-    expect(cluster.bucket.objects.delete(last.part(/delete (\S+)/))).toBe(true)
+    const last = remedyIn(values.afterwards, 'reclaim-rehearsed-backup')
+    expect(cluster.bucket.objects.delete(last.values.file)).toBe(true)
     await cluster.advance(30_000)
     await expectRecovered(cluster, 'old')
   })
@@ -433,7 +428,7 @@ describe('a drill does not stop production', () => {
     await cluster.stop('x')
     swapObjects(cluster.bucket, copy.objects)
     await expectIgnored(cluster, ['a'])
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'If the recovery was real')
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'give-up-one-cluster')
     await cluster.stop('a')
     cluster.heal()
     await cluster.start('x', [...clusterFlags('x', ['x']), '--initial-cluster-state=new'])

@@ -4,7 +4,7 @@ import { smallDisk } from '../cluster/small-disk.js'
 import { runLine } from '../support/run-command.js'
 import { type ServedMember, serveMember } from '../support/served-member.js'
 import { waitFor } from '../support/wait-for.js'
-import { remedyIn } from './printed.js'
+import { type Remedy, remedyIn } from './printed.js'
 
 const anyPort = '--listen-client-urls=http://127.0.0.1:0'
 const valueBytes = 256 * 1024
@@ -35,7 +35,7 @@ async function fill(served: ServedMember, problem: string): Promise<string> {
   return status
 }
 
-async function deleteAndCompact(served: ServedMember, remedy: ReturnType<typeof remedyIn>) {
+async function deleteAndCompact(served: ServedMember, remedy: Remedy) {
   expect(await run(served, 'del junk/ --prefix')).toMatchObject({ code: 0 })
   expect(await run(served, remedy.command('compact'), 'y\n')).toMatchObject({ code: 0 })
   await expect
@@ -48,7 +48,7 @@ async function deleteAndCompact(served: ServedMember, remedy: ReturnType<typeof 
 test('deleting and compacting ends quota-full', async () => {
   await using served = await serveMember(anyPort, '--quota-backend-bytes=4000000')
   const status = await fill(served, 'quota-full')
-  const remedy = remedyIn(status, 'Delete keys and run `metastore compact now`, set `--early')
+  const remedy = remedyIn(status, 'free-quota')
   expect((await run(served, remedy.command('top'))).printed).toContain('junk/')
   await deleteAndCompact(served, remedy)
 })
@@ -57,11 +57,8 @@ test('deleting and compacting ends memory-full', async () => {
   await using served = await serveMember(anyPort, '--memory-limit-bytes=300000000')
   const status = await fill(served, 'memory-full')
   const logged = served.lines.map(({ message }) => message).join('\n')
-  expect(remedyIn(logged, 'delete keys and compact').text).toContain('more memory')
-  await deleteAndCompact(
-    served,
-    remedyIn(status, 'Delete keys and run `metastore compact now`, set `--auto'),
-  )
+  remedyIn(logged, 'reduce-memory-use')
+  await deleteAndCompact(served, remedyIn(status, 'free-memory'))
 })
 
 test.each(['level', 'memory'])('deleting and compacting ends disk-full (%s)', async (engine) => {
@@ -73,5 +70,5 @@ test.each(['level', 'memory'])('deleting and compacting ends disk-full (%s)', as
     `--engine=${engine}`,
   )
   const status = await fill(served, 'disk-full')
-  await deleteAndCompact(served, remedyIn(status, 'To shrink the data, delete keys'))
+  await deleteAndCompact(served, remedyIn(status, 'free-disk'))
 })

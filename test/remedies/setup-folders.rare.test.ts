@@ -16,11 +16,8 @@ async function setUp(...names: string[]) {
 test('a rotation goes ahead once a removed member is deleted from the plan', async () => {
   const { cluster, stderrOf, moveAway } = await setUp('a', 'b')
   moveAway('b')
-  const remedy = remedyIn(
-    await stderrOf('cert rotate start'),
-    'If you have removed the member, delete it from admin/cluster.json',
-  )
-  const path = cluster.path(remedy.part(/from (\S+)/))
+  const remedy = remedyIn(await stderrOf('cert rotate start'), 'forget-removed-member')
+  const path = cluster.path(remedy.values.file)
   const plan = JSON.parse(readFileSync(path, 'utf8'))
   writeFileSync(path, JSON.stringify({ ...plan, members: plan.members.slice(0, 1) }))
   expect(await cluster.setUp('cert rotate start')).toContain('Step 1 of 3')
@@ -30,7 +27,7 @@ test('admin is rebuilt once a second copy of a member is moved away', async () =
   const { cluster, stderrOf, moveAway } = await setUp('a')
   cpSync(cluster.path('a'), cluster.path('copy'), { recursive: true })
   rmSync(cluster.path('admin'), { recursive: true })
-  remedyIn(await stderrOf('cert rotate start'), 'move one of them away')
+  remedyIn(await stderrOf('cert rotate start'), 'move-rival-folder')
   moveAway('copy')
   await cluster.setUp('cert rotate start')
   expect(existsSync(cluster.path('admin/root.crt'))).toBe(true)
@@ -51,16 +48,16 @@ test('a browser certificate is replaced after a rotation, and in place of a rene
   await expectServed('cert browser root')
   const replacement = remedyIn(
     await stderrOf('cert rotate start'),
-    'replace it afterwards with',
+    'reissue-browser-certificate',
   ).command('cert browser', { USER: 'root' })
   for (const step of ['keys', 'finish']) await cluster.setUp(`cert rotate ${step}`)
-  remedyIn(await stderrOf(replacement), 'nothing was written. Move it away first')
+  remedyIn(await stderrOf(replacement), 'move-existing-file')
   moveAway('root.p12')
   await expectServed(replacement)
 
   const renewal = remedyIn(
     await stderrOf(`cert renew ${cluster.path('root.p12')}`),
-    'move it away and run',
+    'replace-browser-certificate',
   )
   moveAway('root.p12')
   await expectServed(renewal.command('cert browser', { USER: 'root' }))
@@ -73,12 +70,7 @@ test('a member is replaced from its new folder', async () => {
   await cluster.stop('c')
   moveAway('c')
   const printed = await cluster.setUp(`cert member c=${cluster.host('c')}:${cluster.port}`)
-  await cluster.start(
-    'c',
-    ...remedyIn(printed, ' --replace ')
-      .part(/(--replace \S+)/)
-      .split(' '),
-  )
+  await cluster.start('c', ...remedyIn(printed, 'start-replacement').flag('--replace'))
   await expect
     .poll(() => cluster.as('admin', 'status --check'), { timeout: 60_000 })
     .toContain('no problems')

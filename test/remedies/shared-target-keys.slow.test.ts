@@ -83,8 +83,7 @@ test("a key change waits until another cluster's timeline is removed", async () 
   await cluster.advance(100)
   const { objects } = cluster.bucket
   const { hint, timelines } = cluster.logs('a', postponed).at(-1).fields
-  const remedy = remedyIn(String(hint), 'give this cluster its own --backup-directory')
-  expect(remedy.text).toContain('remove those timelines')
+  remedyIn(String(hint), 'separate-shared-backup')
   const timeline = String(timelines)
   for (const name of objects.keys())
     if (name.startsWith(`continuous/${timeline}-`)) objects.delete(name)

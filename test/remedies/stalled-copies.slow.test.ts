@@ -53,8 +53,8 @@ test('copies that set-aside data leaves no room for are reported until it is mov
   }
   expect(await partitionOf(site)).toMatchObject({ isUnderReplicated: true, isOffline: false })
   for (const name of 'bc') {
-    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'still wait for their best copy, move')
-    cluster.machine(name).disk.erase(`${dataDirectory}/${remedy.part(/the folder `(\S+)`/)}`)
+    const remedy = remedyIn(await remediesOf(cluster, 'a'), 'move-set-aside-data')
+    cluster.machine(name).disk.erase(`${dataDirectory}/${remedy.values.folder}`)
     await cluster.advance(9000)
   }
   expect(await summaryOf(site)).toEqual([])
@@ -91,7 +91,7 @@ test('a recovered cluster passes once the operator keeps it smaller', async () =
   const { cluster } = site
   site.killAll()
   await site.bringBack('a')
-  const remedy = remedyIn(await remediesOf(cluster, 'a'), 'To keep a smaller cluster instead')
+  const remedy = remedyIn(await remediesOf(cluster, 'a'), 'keep-smaller-cluster')
   expect(remedy.command('member')).toBe('member remove NAME')
   for (const { memberId: id } of cluster.machine('a').port.services.statuses.own().recovery.awaited)
     await cluster.complete(cluster.store('a').cluster.removeMember({ id }))

@@ -40,7 +40,7 @@ test.each([
   const given = await stopped()
   const { cluster, disk } = given
   damage(given)
-  const remedy = remedyIn(await errorOf(cluster, 'c'), 'replace the damaged data')
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'recover-damaged-member')
   await recoverAndStart(cluster, 'c', remedy.command('recover'))
   await expectOneCluster(cluster, 'kept')
   expect(disk.has(`${data}/set-aside/1/level`)).toBe(true)

@@ -5,7 +5,7 @@ import { bucketUrl } from '../sim/world/bucket.js'
 import { place } from '../sim/world/stopped-etcd.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
-import { erase, errorOf, expectOneCluster, moveAway, replaceFlag } from './startup-steps.js'
+import { erase, errorOf, expectOneCluster } from './startup-steps.js'
 
 const names = ['a', 'b', 'c']
 const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
@@ -24,8 +24,8 @@ async function withKey(flags: string[] = [], members = names) {
 test('a member that its peers knew with data rejoins', async () => {
   const cluster = await withKey()
   cluster.wipeDisk('c')
-  const remedy = remedyIn(await errorOf(cluster, 'c'), 'restarting it without its data')
-  await cluster.start('c', replaceFlag(remedy))
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'replace-empty-member')
+  await cluster.start('c', remedy.flag('--replace'))
   await expectOneCluster(cluster, 'kept')
 })
 
@@ -35,26 +35,26 @@ describe('a member that has recorded its loss', () => {
     cluster.wipeDisk('c')
     await errorOf(cluster, 'c')
     const message = await errorOf(cluster, 'c')
-    return { cluster, message, remedy: remedyIn(message, 'as a peer reported earlier') }
+    return { cluster, message, remedy: remedyIn(message, 'replace-empty-member') }
   }
 
   test('rejoins', async () => {
     const { cluster, remedy } = await recorded()
-    await cluster.start('c', replaceFlag(remedy))
+    await cluster.start('c', remedy.flag('--replace'))
     await expectOneCluster(cluster, 'kept')
   })
 
   test('is restored with the others', async () => {
     const { cluster, message } = await recorded(backup)
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    await recoverInTurn(cluster, 'cab', remedyIn(message, 'If most members have lost their data'))
+    await recoverInTurn(cluster, 'cab', remedyIn(message, 'recover-if-most-lost'))
     await expectOneCluster(cluster, 'kept')
   })
 
   test('creates an empty cluster with the others', async () => {
     const { cluster, message } = await recorded()
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    erase(cluster, 'c', remedyIn(message, 'empty cluster instead').part(/delete (\S+)/))
+    erase(cluster, 'c', remedyIn(message, 'create-empty-cluster').values.marker)
     for (const name of names) cluster.launch(name)
     await expectOneCluster(cluster, undefined)
   })
@@ -66,7 +66,7 @@ test.each([[[]], [[ownWal]], [[`--wal-dir=${dataDirectory}/wal`]]])(
     const cluster = await withKey(flags)
     await cluster.complete(cluster.store('a').cluster.removeMember({ id: cluster.idOf('c') }))
     const { message } = await cluster.exited('c')
-    const remedy = remedyIn(message, 'its ID cannot be reused; to rejoin')
+    const remedy = remedyIn(message, 'recover-and-start')
     await recoverAndStart(cluster, 'c', remedy.command('recover'))
     await expectOneCluster(cluster, 'kept')
   },
@@ -79,12 +79,12 @@ test('a member that started empty under another identity rejoins', async () => {
   cluster.partition('c')
   await cluster.start('c', otherIds)
   cluster.heal()
-  const remedy = remedyIn((await cluster.exited('c')).message, "its cluster's data is in")
-  moveAway(cluster, 'c', remedy)
-  await cluster.start('c', [
-    ...otherIds,
-    ...replaceFlag(remedyIn(remedy.text, ' away, and start it')),
-  ])
+  const { paths, next } = remedyIn(
+    (await cluster.exited('c')).message,
+    'move-directories-away',
+  ).values
+  for (const path of paths.split(' and ')) erase(cluster, 'c', path)
+  await cluster.start('c', [...otherIds, ...remedyIn(next, 'replace-member').flag('--replace')])
   await expectOneCluster(cluster, 'kept')
 })
 
@@ -97,10 +97,10 @@ test('a member that has lost acknowledged entries rejoins', async () => {
   await put(cluster, 'c', 'key', 'newer')
   cluster.kill('c')
   disk.restore('/wal', older)
-  const remedy = remedyIn(await errorOf(cluster, 'c'), 'has lost log entries that it had')
-  expect(remedy.text).toContain('move its data directory and any --wal-dir away')
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'replace-damaged-member')
+
   for (const path of [dataDirectory, '/wal']) erase(cluster, 'c', path)
-  await cluster.start('c', replaceFlag(remedy))
+  await cluster.start('c', remedy.flag('--replace'))
   await expectOneCluster(cluster, 'newer')
 })
 
@@ -110,7 +110,7 @@ test('a member whose data differs rejoins', async () => {
   const { rows } = cluster.machine('c').disk.engine
   const [key, value] = [...rows].find(([, each]) => each.includes('kept'))
   rows.set(key, Buffer.from(value.toString('latin1').replace('kept', 'lost'), 'latin1'))
-  const remedy = remedyIn(await errorOf(cluster, 'c'), 'differs from that of the other members')
+  const remedy = remedyIn(await errorOf(cluster, 'c'), 'replace-damaged-member')
   erase(cluster, 'c', dataDirectory)
   await cluster.start('c', remedy.flag('--replace', { NAME: 'c' }))
   await expectOneCluster(cluster, 'kept')
@@ -128,7 +128,7 @@ describe('a member with a corrupt identities file', () => {
 
   test('is replaced', async () => {
     const { cluster } = await corrupt(names)
-    const remedy = remedyIn(await errorOf(cluster, 'a'), 'is corrupt; move the data directory')
+    const remedy = remedyIn(await errorOf(cluster, 'a'), 'replace-without-identities')
     erase(cluster, 'a', dataDirectory)
     await cluster.start('a', remedy.flag('--replace', { NAME: 'a' }))
     await expectOneCluster(cluster, 'kept')
@@ -145,7 +145,7 @@ describe('a member with a corrupt identities file', () => {
       return cluster.logs('a').find(({ fields }, at) => at >= seen && fields.paths)
     }
     const { message, fields } = await restart()
-    remedyIn(message, 'earlier data of this member is set aside; delete it')
+    remedyIn(message, 'delete-set-aside-data')
     for (const path of fields.paths) erase(cluster, 'a', path)
     expect(await restart()).toBeUndefined()
     await expectOneCluster(cluster, 'kept')
@@ -154,7 +154,7 @@ describe('a member with a corrupt identities file', () => {
   test('continues alone without it', async () => {
     const { cluster } = await corrupt(['a'])
     const message = await errorOf(cluster, 'a')
-    remedyIn(message, 'delete the file if there is no other member')
+    remedyIn(message, 'replace-without-identities')
     erase(cluster, 'a', /(\S+) is corrupt/.exec(message)[1])
     await cluster.start('a')
     await expectOneCluster(cluster, 'kept', ['a'])
@@ -164,7 +164,7 @@ describe('a member with a corrupt identities file', () => {
     const { cluster, disk } = await corrupt(names, ['--auto-replace'])
     const { capacityBytes } = disk
     disk.capacityBytes = disk.usedBytes + 100
-    const remedy = remedyIn(await errorOf(cluster, 'a'), 'free some space, or move the data')
+    const remedy = remedyIn(await errorOf(cluster, 'a'), 'make-room-to-rejoin')
     if (choice === 'move') erase(cluster, 'a', dataDirectory)
     disk.capacityBytes = capacityBytes
     await cluster.start('a', choice === 'move' ? remedy.flag('--replace', { NAME: 'a' }) : [])
@@ -178,7 +178,7 @@ describe('a member that cannot be replaced without a quorum', () => {
     cluster.kill('b')
     cluster.wipeDisk('c')
     const message = await errorOf(cluster, 'c', ['--replace', 'c'])
-    return { cluster, remedy: remedyIn(message, 'If most have lost their data') }
+    return { cluster, remedy: remedyIn(message, 'recover-instead-of-replacing') }
   }
 
   test('rejoins once the others are started', async () => {
@@ -191,7 +191,7 @@ describe('a member that cannot be replaced without a quorum', () => {
   test('is told to recover once the survivor has', async () => {
     const { cluster, remedy } = await waiting()
     await recoverInTurn(cluster, 'a', remedy)
-    const next = remedyIn(await errorOf(cluster, 'c', ['--auto-replace']), 'During a recovery')
+    const next = remedyIn(await errorOf(cluster, 'c', ['--auto-replace']), 'join-during-recovery')
     await recoverAndStart(cluster, 'c', next.command('recover'))
     await expectOneCluster(cluster, 'kept', ['a', 'c'])
   })
@@ -222,14 +222,14 @@ describe.each([1, 2])('a member from another bootstrap, at start %d', (starts) =
 
   test('keeps its data', async () => {
     const { cluster, message } = await split()
-    const remedy = remedyIn(message, "To keep this member's data and lose theirs")
+    const remedy = remedyIn(message, 'keep-own-data')
     await recoverFrom(cluster, 'cab', remedy)
     await expectOneCluster(cluster, 'kept')
   })
 
   test('takes theirs', async () => {
     const { cluster, message } = await split()
-    const remedy = remedyIn(message, "To keep theirs and lose this member's")
+    const remedy = remedyIn(message, 'keep-their-data')
     await recoverAndStart(cluster, 'c', remedy.command('recover'))
     await expectOneCluster(cluster, 'theirs')
   })
@@ -237,12 +237,12 @@ describe.each([1, 2])('a member from another bootstrap, at start %d', (starts) =
   if (starts === 2) {
     test('continues when the others have their volumes back', async () => {
       const { cluster, message, disks } = await split()
-      const remedy = remedyIn(message, 'If the others ran on the wrong volumes')
+      const remedy = remedyIn(message, 'forget-mismatch')
       for (const [at, name] of ['a', 'b'].entries()) {
         await cluster.stop(name)
         cluster.machine(name).disk = disks[at]
       }
-      erase(cluster, 'c', remedy.part(/delete (\S+)/))
+      erase(cluster, 'c', remedy.values.marker)
       for (const name of names) cluster.launch(name)
       await expectOneCluster(cluster, 'kept')
     })

@@ -5,7 +5,7 @@ import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { clusterFlags } from '../sim/world/machine.js'
 import { place, writeStoppedEtcd } from '../sim/world/stopped-etcd.js'
 import { remedyIn } from './printed.js'
-import { erase, errorOf, expectOneCluster, moveAway, replaceFlag } from './startup-steps.js'
+import { erase, errorOf, expectOneCluster } from './startup-steps.js'
 
 const names = ['a', 'b', 'c']
 const migrate = ['--migrate-from-etcd']
@@ -39,7 +39,7 @@ async function eraseOwnFiles(cluster: SimulatedCluster, kept = ['member']) {
 
 test("etcd's data is migrated", async () => {
   const cluster = await stoppedEtcd()
-  const remedy = remedyIn(await errorOf(cluster, 'a'), 'that is not a fresh snapshot restore')
+  const remedy = remedyIn(await errorOf(cluster, 'a'), 'migrate-etcd-data')
   for (const name of names) cluster.launch(name, remedy.flag('--migrate-from-etcd'))
   await expectOneCluster(cluster, 'from etcd')
 })
@@ -54,7 +54,9 @@ test('a migration with authentication on names the flag for older clients', asyn
     return cluster.logs('a').filter(({ message }) => message.includes(flag))
   }
   const [{ message }] = await hintsOf(true)
-  expect(await hintsOf(true, remedyIn(message, 'if you have any, start').flag(flag))).toEqual([])
+  expect(
+    await hintsOf(true, remedyIn(message, 'open-member-list-after-migration').flag(flag)),
+  ).toEqual([])
   expect(await hintsOf(false)).toEqual([])
 })
 
@@ -62,15 +64,14 @@ test('a file in the way of a migration is moved', async () => {
   const cluster = await stoppedEtcd(['a'])
   place(cluster.machine('a').disk, `${dataDirectory}/log/notes`, Buffer.from('mine'))
   const message = await errorOf(cluster, 'a', migrate)
-  remedyIn(message, ' away first')
-  erase(cluster, 'a', /move (\S+) away first/.exec(message)[1])
+  erase(cluster, 'a', remedyIn(message, 'move-foreign-file').values.path)
   await cluster.start('a', migrate)
   await expectOneCluster(cluster, 'from etcd', ['a'])
 })
 
 describe('a member without etcd data', () => {
   const remedyOf = async (cluster: SimulatedCluster, flags: string[] = []) =>
-    remedyIn(await errorOf(cluster, 'a', [...migrate, ...flags]), 'contains no etcd data')
+    remedyIn(await errorOf(cluster, 'a', [...migrate, ...flags]), 'find-etcd-data')
 
   test('gets the right directory', async () => {
     const cluster = await stoppedEtcd()
@@ -84,14 +85,14 @@ describe('a member without etcd data', () => {
   test('is replaced', async () => {
     const cluster = await migrated()
     cluster.wipeDisk('a')
-    cluster.launch('a', [...migrate, ...replaceFlag(await remedyOf(cluster))])
+    cluster.launch('a', [...migrate, ...(await remedyOf(cluster)).flag('--replace')])
     for (const name of ['b', 'c']) cluster.launch(name, migrate)
     await expectOneCluster(cluster, 'written since')
   })
 
   test('creates an empty cluster', async () => {
     const cluster = new SimulatedCluster()
-    expect((await remedyOf(cluster)).part(/omit (\S+) to create an empty/)).toBe(migrate[0])
+    expect((await remedyOf(cluster)).commands).toContain(migrate[0])
     for (const name of names) cluster.launch(name)
     await expectOneCluster(cluster, undefined)
   })
@@ -102,7 +103,7 @@ describe('a member whose imported data is gone', () => {
     const cluster = await migrated(members)
     await eraseOwnFiles(cluster, ['member', 'proxy', 'etcd-import.json'])
     const message = await errorOf(cluster, 'a', migrate)
-    return { cluster, remedy: remedyIn(message, 'the data imported from etcd is gone') }
+    return { cluster, remedy: remedyIn(message, 'replace-or-import-again') }
   }
 
   test('is replaced', async () => {
@@ -113,8 +114,7 @@ describe('a member whose imported data is gone', () => {
   })
 
   test('imports it again', async () => {
-    const { cluster, remedy } = await gone(['a'])
-    expect(remedy.text).toMatch(/delete everything but etcd's files .* loses every write since/)
+    const { cluster } = await gone(['a'])
     await eraseOwnFiles(cluster)
     await cluster.start('a', migrate)
     await expectOneCluster(cluster, 'from etcd', ['a'])
@@ -126,17 +126,17 @@ describe('after etcd has run on migrated data', () => {
     const cluster = await migrated(['a'])
     const { disk } = cluster.machine('a')
     const guard = `${dataDirectory}/proxy`
-    remedyIn(disk.copy(guard).get(guard).toString(), 'To give up those writes instead')
+    remedyIn(disk.copy(guard).get(guard).toString(), 'delete-etcd-guard')
     erase(cluster, 'a', guard)
     expect(etcdStartOn(disk, dataDirectory)).toBe('serves')
     await runEtcd(cluster, 'a', ['a'], { other: 'write', key: 'from etcd again' })
     const message = await errorOf(cluster, 'a', migrate)
-    return { cluster, remedy: remedyIn(message, "to keep metastore's and lose") }
+    return { cluster, message }
   }
 
   test("metastore's data is kept", async () => {
-    const { cluster, remedy } = await conflicting()
-    moveAway(cluster, 'a', remedy)
+    const { cluster, message } = await conflicting()
+    erase(cluster, 'a', remedyIn(message, 'keep-metastore-data').values.path)
     // The operator has deleted the guard, and the simulator insists on one.
     place(cluster.machine('a').disk, `${dataDirectory}/proxy`, Buffer.alloc(0))
     await cluster.start('a', migrate)
@@ -144,8 +144,8 @@ describe('after etcd has run on migrated data', () => {
   })
 
   test("etcd's data is used", async () => {
-    const { cluster, remedy } = await conflicting()
-    expect(remedy.part(/everything but etcd's files out of (\S+)/)).toBe(dataDirectory)
+    const { cluster, message } = await conflicting()
+    expect(remedyIn(message, 'keep-etcd-data').values.paths).toBe(dataDirectory)
     await eraseOwnFiles(cluster)
     await cluster.start('a', migrate)
     await expectOneCluster(cluster, 'from etcd again', ['a'])
@@ -161,7 +161,7 @@ test('inconsistent databases are migrated once etcd has replaced the member that
   for (const name of names) cluster.launch(name, migrate)
   for (const name of names) await cluster.exited(name)
   const { message } = cluster.machine('b').failure
-  remedyIn(message, 'replace the member that lacks writes, and migrate again')
+  remedyIn(message, 'replace-lagging-etcd-member')
   const [, lacking] = /(\w+) has revision 2 /.exec(message)
   cluster.wipeDisk(lacking)
   await runEtcd(cluster, lacking, names, data)

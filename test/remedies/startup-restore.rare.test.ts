@@ -89,7 +89,7 @@ test('two members restore one cluster with their configuration files', async () 
   const remaining = ['a', 'b']
   const hints = await Promise.all(remaining.map((name) => hintOf(cluster, name)))
   for (const [at, name] of remaining.entries()) {
-    const command = remedyIn(hints[at], 'If they are gone for good').command('recover')
+    const command = remedyIn(hints[at], 'recover-if-others-gone').command('recover')
     expect(command).toBe(`recover --config-file ${fileOf(cluster, name)}`)
     await run(`${command} --yes`)
   }
@@ -111,10 +111,10 @@ test.each(['the archive', 'a copy'])(
     const printed = await restoreAll(cluster, again)
     const remedy =
       file === snapshot
-        ? remedyIn(printed, 'the backups beside this snapshot already reach')
-        : remedyIn(printed, 'if the cluster has already been restored since')
+        ? remedyIn(printed, 'bump-past-backups')
+        : remedyIn(printed, 'bump-if-restored-before')
     await moveRestoredAway(cluster)
-    await restoreAll(cluster, `${again} ${remedy.part(/away, .* (--bump-revision \d+)/)}`)
+    await restoreAll(cluster, `${again} ${remedy.command('--bump-revision')}`)
     expect(await expectOneCluster(cluster)).toBeGreaterThan(first + 1)
   },
 )
@@ -126,7 +126,7 @@ test('the members are restored again if the point that one has chosen is gone', 
   await run(restoreOf('a'))
   await rm(snapshot)
   const { err } = await runLine(restoreOf('b'), {})
-  const remedy = remedyIn(err, 'is no longer in the archive; move any restored data away')
+  const remedy = remedyIn(err, 'restore-with-new-token')
   await moveRestoredAway(cluster, ['a'])
   await restoreAll(cluster, `--from ${archive} ${remedy.flag('--initial-cluster-token')} again`)
   await expectOneCluster(cluster)
@@ -136,8 +136,8 @@ test('the newest snapshot is restored if there is no continuous backup', async (
   const { cluster, archive } = await lostCluster()
   await rm(`${archive}/continuous`, { recursive: true })
   const line = `snapshot restore --from ${archive} --config-file ${fileOf(cluster, 'a')}`
-  const remedy = remedyIn((await runLine(line, {})).err, 'to restore its newest snapshot, give')
-  await restoreAll(cluster, remedy.part(/give (\S+) instead of --from/))
+  const remedy = remedyIn((await runLine(line, {})).err, 'restore-newest-snapshot')
+  await restoreAll(cluster, remedy.values.file)
   await expectOneCluster(cluster)
 })
 
@@ -147,7 +147,7 @@ test("a restore without the member's settings warns that it makes a cluster of o
     `snapshot restore --from ${archive} --data-dir ${cluster.path('a/data')}`,
   )
   expect(printed).toContain("a cluster of its own, but the backup's cluster had 3 members")
-  const remedy = remedyIn(printed, 'To restore several members as one cluster')
+  const remedy = remedyIn(printed, 'restore-as-one-cluster')
   await moveRestoredAway(cluster, ['a'])
   for (const name of names) {
     const flag = remedy.flag('--config-file', { FILE: fileOf(cluster, name) }).join(' ')

@@ -36,7 +36,7 @@ test.each([
   const cluster = await emptied(automatic, initial)
   for (const name of remaining) cluster.launch(name)
   const hint = await hintOf(cluster, remaining[0])
-  await recoverInTurn(cluster, remaining, remedyIn(hint, 'If they are gone for good'))
+  await recoverInTurn(cluster, remaining, remedyIn(hint, 'recover-if-others-gone'))
   await expectOneCluster(cluster, 'kept', remaining)
 })
 
@@ -49,7 +49,7 @@ test('members at new addresses restore one cluster', async () => {
   for (const name of moved) cluster.launch(name)
   for (const name of moved) await cluster.exited(name)
   for (const name of moved) {
-    const remedy = remedyIn(cluster.machine(name).failure.message, 'To choose what to restore')
+    const remedy = remedyIn(cluster.machine(name).failure.message, 'recover-to-choose')
     await recoverInTurn(cluster, [name], remedy)
   }
   await expectOneCluster(cluster, 'kept', moved)
@@ -62,7 +62,7 @@ test('a member that fails to load the backup prints the command that finishes th
   await cluster.until(() => cluster.running.length < names.length)
   const [failed] = names.filter((name) => !cluster.running.includes(name))
   const others = names.filter((name) => name !== failed)
-  const remedy = remedyIn(cluster.machine(failed).failure.message, 'To choose what to restore')
+  const remedy = remedyIn(cluster.machine(failed).failure.message, 'recover-to-choose')
   cluster.bucket.readError = () => undefined
   await recoverInTurn(cluster, [failed, ...others], remedy)
   await expectOneCluster(cluster, 'kept')
@@ -81,7 +81,7 @@ test('an unfinished restore is run again', async () => {
   void runRestore(machine, clusterFlags('a', names))
   await cluster.until(() => machine.disk.filesUnder(`${dataDirectory}/restoring`).length > 0)
   machine.kill()
-  remedyIn(await errorOf(cluster, 'a'), 'run the same snapshot restore command again')
+  remedyIn(await errorOf(cluster, 'a'), 'repeat-restore')
   await restoreAll(cluster)
   await expectOneCluster(cluster, 'kept')
 })
@@ -92,7 +92,7 @@ describe('a member that finds no peer with data', () => {
     for (const name of names) await cluster.stop(name)
     cluster.wipeDisk('c')
     const message = await errorOf(cluster, 'c', ['--replace', 'c'])
-    return { cluster, remedy: remedyIn(message, 'If none is left') }
+    return { cluster, remedy: remedyIn(message, 'recover-if-none-left') }
   }
 
   test('rejoins once the others are started', async () => {
@@ -115,15 +115,15 @@ describe('an empty first member of a grown cluster', () => {
     for (const name of names) await cluster.stop(name)
     cluster.wipeDisk('a')
     const message = await errorOf(cluster, 'a')
-    return { cluster, remedy: remedyIn(message, 'If they have lost their data too') }
+    return { cluster, remedy: remedyIn(message, 'recover-if-others-lost') }
   }
 
   test('rejoins once the others are started', async () => {
     const { cluster } = await waiting()
     for (const name of ['b', 'c']) cluster.launch(name)
     await cluster.converged()
-    const next = remedyIn(await errorOf(cluster, 'a'), 'restarting it without its data')
-    await cluster.start('a', next.part(/(--replace \w+)/).split(' '))
+    const next = remedyIn(await errorOf(cluster, 'a'), 'replace-empty-member')
+    await cluster.start('a', next.flag('--replace'))
     await expectOneCluster(cluster, 'kept')
   })
 

@@ -3,9 +3,6 @@
 import { expect } from 'vitest'
 import { expectEqualData, memberNames, put, read } from '../sim/scenarios/requests.js'
 import { peerUrlOf, type SimulatedCluster } from '../sim/simulated-cluster.js'
-import type { remedyIn } from './printed.js'
-
-export type Remedy = ReturnType<typeof remedyIn>
 
 /** Starts a member, and returns the error with which it exits. */
 export async function errorOf(cluster: SimulatedCluster, name: string, flags: string[] = []) {
@@ -20,13 +17,6 @@ export async function hintOf(cluster: SimulatedCluster, name: string): Promise<s
     cluster.logs(name).find(({ fields }, at) => at >= seen && fields.decision && fields.hint)
   await cluster.until(() => next() !== undefined)
   return String(next().fields.hint)
-}
-
-export const replaceFlag = (remedy: Remedy) => remedy.part(/(--replace \w+)/).split(' ')
-
-/** Removes the paths of "move PATH and PATH away" from a machine. */
-export function moveAway(cluster: SimulatedCluster, name: string, remedy: Remedy): void {
-  for (const path of remedy.part(/move (\/.*?) away/).split(' and ')) erase(cluster, name, path)
 }
 
 export function erase(cluster: SimulatedCluster, name: string, path: string): void {

@@ -153,7 +153,7 @@ const portable = [
   'src/domain/problems/backup-encryption.ts',
   'src/base/encoding/byte-units.ts',
   'src/domain/problems/kinds.ts',
-  'src/domain/problems/recovery-steps.ts',
+  ...listFiles('src/domain/remedies', () => true),
   ...listFiles('src/domain/problems/kinds', () => true),
   'src/base/time/durations.ts',
   'src/base/encoding/parse-json.ts',

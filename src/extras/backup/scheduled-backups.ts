@@ -26,6 +26,7 @@ import { program } from '../../base/caller.js'
 import { hasCode, invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { AgreedTime, Clock } from '../../base/time/clock.js'
+import { advise } from '../../domain/remedies/advise.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import type { ReplicatedStore } from '../../store/index.js'
@@ -287,7 +288,7 @@ export class ScheduledBackups {
       'the backup keeps its old key, because a new one would lock out another cluster',
       {
         timelines,
-        hint: 'give this cluster its own --backup-directory, or remove those timelines if their clusters are gone',
+        hint: advise('separate-shared-backup'),
       },
     )
   }

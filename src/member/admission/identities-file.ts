@@ -7,6 +7,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
 import { toHexId } from '../../base/ids.js'
 import type { NodeStorage } from '../../consensus/driver/index.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { hexId, newerRecordProblem } from '../data-directory/json-record.js'
 import type { Directories, Identities } from './identities.js'
 
@@ -50,7 +51,7 @@ export async function readIdentities({
   }
   throw new MetastoreError(
     'data-corrupt',
-    `${path} is corrupt; move the data directory and any --wal-dir away and start with --replace NAME, or delete the file if there is no other member`,
+    `${path} is corrupt; ${advise('replace-without-identities')}`,
   )
 }
 

@@ -8,6 +8,7 @@ import {
   setAsideFolderName,
   surplusCopies,
 } from '../../base/disk/set-aside.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { isEntry, recordFileName } from './entries.js'
 import {
   type DirectoryLocation,
@@ -76,7 +77,7 @@ export class DataCopies {
       if (bytes <= freeBytes) continue
       throw directoryError(
         `${path}: no space to keep this member's data while it rejoins the cluster (${bytes} bytes needed, ${freeBytes} free); ` +
-          'free some space, or move the data to another disk and start with --replace NAME',
+          advise('make-room-to-rejoin'),
       )
     }
   }

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { replaceFile } from '../../base/disk/file-system.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { etcdGuardName, importRecordName } from './entries.js'
 import type { DirectoryLocation } from './location.js'
 
@@ -8,7 +9,7 @@ const explanation = `metastore has taken over this directory. This file keeps et
 because etcd's files lack every write since the migration.
 
 To return to etcd with the current data, see "Go back to etcd" in metastore's manual.
-To give up those writes instead, stop metastore and delete this file on all members.
+${advise('delete-etcd-guard')}
 `
 
 /**

@@ -12,6 +12,7 @@ import { parseJson } from '../../base/encoding/parse-json.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
 import { withHexIds } from '../../base/ids.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { recoveryRecordName } from './entries.js'
 import { hexId, newerRecordProblem } from './json-record.js'
 import { type DirectoryLocation, unusable, withReason } from './location.js'
@@ -149,7 +150,7 @@ export class RecoveryFile {
     if (parsed.success) return parsed.output
     throw unusable(
       this.#location,
-      `${recoveryRecordName} is damaged; delete it, and run "metastore recover" again`,
+      `${recoveryRecordName} is damaged; ${advise('delete-recovery-record')}`,
     )
   }
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { IncompleteDirectory } from '../../base/disk/directory-errors.js'
 import { type FileSystem, readWholeFile } from '../../base/disk/file-system.js'
+import { advise } from '../../domain/remedies/advise.js'
 import {
   importRecordName,
   isEntry,
@@ -32,8 +33,7 @@ export interface DirectoryContents {
   readonly leftovers: readonly string[]
 }
 
-export const unfinishedRestore =
-  'contains an unfinished restore; run the same snapshot restore command again'
+export const unfinishedRestore = `contains an unfinished restore; ${advise('repeat-restore')}`
 
 /**
  * Does not modify the disk.
@@ -154,7 +154,7 @@ async function requireEmpty(
     if (isShared)
       throw (hasRun ? incomplete : unusable)(
         part,
-        `has no ${recordFileName}; move ${path} away first`,
+        `has no ${recordFileName}; ${advise('move-foreign-file', { path })}`,
       )
     if (hasRun) throw incomplete(part, `${recordFileName} is missing`)
     throw unusable(

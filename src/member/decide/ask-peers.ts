@@ -5,6 +5,7 @@ import { messageOf } from '../../base/errors/errors.js'
 import { clusterIdOf } from '../../base/ids.js'
 import { randomPositiveId } from '../../base/random.js'
 import { type DescribeLimits, describeFailureOf } from '../../consensus/peers/index.js'
+import { advise } from '../../domain/remedies/advise.js'
 import {
   PeerCluster,
   type PeerClusterMember,
@@ -16,7 +17,7 @@ import type { ClusterMember, MemberIdentity } from '../data-directory/member-ide
 import type { Describer, PeerConnections } from '../environment.js'
 import { addCommand } from '../errors.js'
 import { listenForPeers, openPeers, peerConnectionOptions } from '../peers/peer-connections.js'
-import { recoveryAdvice } from '../recover-command.js'
+import { recoverCommand } from '../recover-command.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import type { PeerFacts } from './facts.js'
 import { cannotJoin, type Replacement, type Wait } from './start-plan.js'
@@ -104,7 +105,7 @@ export async function requestReplacement(
   }
   const hint = hasQuorum
     ? 'the cluster has a quorum; stop the old member if it is running, and wait'
-    : `start the members that are down.\nIf most have lost their data, ${recoveryAdvice(startup.configuration)}`
+    : `start the members that are down.\n${advise('recover-instead-of-replacing', { command: recoverCommand(startup.configuration) })}`
   return cannotJoin(problems, hint)
 }
 

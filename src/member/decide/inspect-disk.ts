@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { etcdFolderName, importRecordName, recordFileName } from '../data-directory/entries.js'
 import { type EtcdFiles, readEtcdFiles, recordOf } from '../data-directory/import-record.js'
 import {
@@ -65,7 +66,7 @@ function conflict(location: DirectoryLocation, etcd: EtcdFiles): MetastoreError 
   return unusable(
     location,
     `contains both metastore's data and etcd data that was not imported (${cause}); ` +
-      `to keep metastore's and lose what etcd has written since, move ${join(location.dataDirectory, etcdFolderName)} away; ` +
-      `to use etcd's and lose every write to metastore, move everything but etcd's files out of ${paths.join(' and ')}`,
+      `${advise('keep-metastore-data', { path: join(location.dataDirectory, etcdFolderName) })}; ` +
+      advise('keep-etcd-data', { paths: paths.join(' and ') }),
   )
 }

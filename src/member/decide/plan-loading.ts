@@ -6,12 +6,12 @@ import type { MetastoreError } from '../../base/errors/errors.js'
 import { majorityOf } from '../../base/majority.js'
 import { isAt } from '../../base/network/peer-address.js'
 import { hintFor } from '../../domain/problems/kinds.js'
-import { rejoinSteps } from '../../domain/problems/recovery-steps.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
 import { otherClusterError, restoreError, startError, withManualRestore } from '../errors.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
-import { recoverCommand, recoveryAdvice } from '../recover-command.js'
+import { recoverCommand } from '../recover-command.js'
 import { type ArchiveFacts, type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
 import {
   type Addressed,
@@ -79,7 +79,7 @@ export function planRestore(facts: StartFacts): StartPlan {
   // An offer with a membership ID is for etcd's files, which may be newer than the archive. It blocks the restore.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
   if (missing.length > 0) {
-    const hint = `${startThem}.\nIf they are gone for good, ${recoveryAdvice(flags)}`
+    const hint = `${startThem}.\n${advise('recover-if-others-gone', { command: recoverCommand(flags) })}`
     return awaitAll('loading the backup', missing, hint)
   }
   const identity = {
@@ -98,12 +98,8 @@ export function planRestore(facts: StartFacts): StartPlan {
 /** The member still offers the archive's revision, so that no peer loads less. */
 function awaitNewUrl({ flags }: StartFacts, moved: Abandonment): Wait {
   const hint = [
-    `restart every member with ${newFlagsOf(moved)}.`,
-    'If that backup is lost, or belongs to a copy of the cluster, restore this one without the later writes:',
-    '1. Stop every member.',
-    `2. On one machine, run: ${recoverCommand(flags)} --from backup`,
-    // A command that ends its line keeps its source in the status.
-    rejoinSteps.replaceAll('`', ''),
+    advise('restart-with-moved-backup', { flags: newFlagsOf(moved) }),
+    advise('restore-abandoned-backup', { command: recoverCommand(flags) }),
   ].join('\n')
   const missing = [`the cluster has moved its backup to ${newUrlOf(moved)}`]
   return {

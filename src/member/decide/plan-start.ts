@@ -1,5 +1,6 @@
 import { configurationError } from '../../base/errors/errors.js'
 import { majorityOf } from '../../base/majority.js'
+import { advise } from '../../domain/remedies/advise.js'
 import {
   addCommand,
   noEtcdDataError,
@@ -8,7 +9,7 @@ import {
   startError,
   unlistedError,
 } from '../errors.js'
-import { recoverCommand, recoveryAdvice } from '../recover-command.js'
+import { recoverCommand } from '../recover-command.js'
 import { identityFromFlags, type PeerWithData, type StartFacts } from './facts.js'
 import {
   factsOf,
@@ -112,7 +113,7 @@ function planJoining(facts: StartFacts, best: PeerWithData, others: PeerWithData
   }
   if (self === undefined) {
     const problem = `${url}: the cluster has no member with these URLs`
-    const hint = `run: ${addCommand(flags)}\nDuring a recovery, stop this member instead, and before you start it, run: ${recoverCommand(flags)}`
+    const hint = `run: ${addCommand(flags)}\n${advise('join-during-recovery', { command: recoverCommand(flags) })}`
     if (facts.archive.kind === 'unread') return awaitResponses
     const later = planLaterJoin(facts, peers)
     if (later !== undefined) return later
@@ -187,7 +188,7 @@ function planCreation(facts: StartFacts): StartPlan {
     const missing = [...facts.peers].map(([url, peer]) =>
       'problem' in peer ? peer.problem : `${url}: has none of the cluster's data`,
     )
-    const hint = `start a member that has data, or the initial members of a new cluster.\nIf none is left, ${recoveryAdvice(flags)}`
+    const hint = `start a member that has data, or the initial members of a new cluster.\n${advise('recover-if-none-left', { command: recoverCommand(flags) })}`
     return cannotJoin(missing, loss?.message ?? hint)
   }
   if (loss) return reject(loss)
@@ -197,7 +198,7 @@ function planCreation(facts: StartFacts): StartPlan {
     findSelf(flags, voters) &&
     majorityOf(flags.initialCluster.length) < majorityOf(voters.length)
   ) {
-    const hint = `start them, or give a new cluster its own --backup-directory.\nIf they have lost their data too, ${recoveryAdvice(flags)}`
+    const hint = `start them, or give a new cluster its own --backup-directory.\n${advise('recover-if-others-lost', { command: recoverCommand(flags) })}`
     return cannotJoin(['the backup lists this member with others that may still be running'], hint)
   }
   const identity = identityFromFlags(flags)

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { advise } from '../../domain/remedies/advise.js'
 import { isAdmitted } from '../admission/identities.js'
 import { readIdentities } from '../admission/identities-file.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
@@ -103,8 +104,7 @@ export async function readDisk(
 }
 
 const notMigrated = `contains etcd data that is not a fresh snapshot restore; ${migrationAdvice}`
-const importedDataLost =
-  "the data imported from etcd is gone; start with --replace NAME. If no member has its data, delete everything but etcd's files to import them again, which loses every write since the migration"
+const importedDataLost = `the data imported from etcd is gone; ${advise('replace-or-import-again')}`
 
 /** An operator may have copied the lost data back, beside the marker. */
 async function hasHeldData({ configuration, environment }: Startup): Promise<boolean> {

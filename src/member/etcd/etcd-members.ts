@@ -4,6 +4,7 @@ import { type FileSystem, readWholeFile } from '../../base/disk/file-system.js'
 import { crc32c } from '../../base/encoding/crc32c.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { toHexId } from '../../base/ids.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { parseMember } from '../../store/backup/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { MembershipChange } from './etcd-log.js'
@@ -32,16 +33,18 @@ export function currentMembers(
 ): ClusterMember[] {
   const rows = new Map(database.members.map((row) => [row.id, row]))
   const usesRows = !/^3\.[0-5]\./.test(database.version ?? '3.4.0')
-  const fix = 'start etcd again, and'
   return replay(snapshot, withoutRejectedAdditions(changes, rows)).map((member) => {
     const { id } = member
     const row = rows.get(id)
     const source = usesRows && row !== undefined ? row : member
     // A snapshot lacks the name of an initial member that had not published it yet.
     const name = source.name || row?.name
-    if (!name) throw new Error(`member ${toHexId(id)} has never started; ${fix} start or remove it`)
+    if (!name)
+      throw new Error(
+        `member ${toHexId(id)} has never started; ${advise('settle-unstarted-etcd-member')}`,
+      )
     if (member.isLearner) {
-      throw new Error(`member ${quote(name)} is a learner; ${fix} promote or remove it`)
+      throw new Error(`member ${quote(name)} is a learner; ${advise('settle-etcd-learner')}`)
     }
     return { id, name, peerUrls: source.peerUrls }
   })

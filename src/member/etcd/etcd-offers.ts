@@ -1,4 +1,5 @@
 import { clusterIdOf, initialMemberId } from '../../base/ids.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { EtcdState } from './etcd-state.js'
@@ -54,6 +55,6 @@ function inconsistencyIn(offers: Offers, members: readonly ClusterMember[]): str
   })
   return (
     `etcd's databases are inconsistent: ${positions.join(', ')}. No data was changed. ` +
-    'Stop metastore and start etcd on all members, replace the member that lacks writes, and migrate again'
+    advise('replace-lagging-etcd-member')
   )
 }

@@ -1,4 +1,5 @@
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { advise } from '../../domain/remedies/advise.js'
 import type { SeedOffer } from '../../wire/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { type EtcdFiles, readEtcdFiles } from '../data-directory/import-record.js'
@@ -12,8 +13,7 @@ import { loadEtcdReaders } from './load-readers.js'
 type Environment = Pick<MemberEnvironment, 'disk' | 'logger' | 'signal'>
 
 /** Members that are restored one by one from their own files would not have the same data. */
-export const migrationAdvice =
-  "to migrate it, shut down etcd on all members, and start each with etcd's flags and --migrate-from-etcd"
+export const migrationAdvice = advise('migrate-etcd-data')
 
 /** The files of a stopped etcd member. */
 export interface EtcdSource {
@@ -46,7 +46,7 @@ export function openEtcdSource(
     logger.info('migrating from etcd', { members: members.map(({ name }) => name), ...position })
     if (isAuthEnabled && !configuration.anonymousClientUrls) {
       logger.warn(
-        'etcd has authentication on, so clients that list the members before they log in will fail, such as Patroni up to 4.1.0; if you have any, start each member with --anonymous-client-urls',
+        `etcd has authentication on, so clients that list the members before they log in will fail, such as Patroni up to 4.1.0; ${advise('open-member-list-after-migration')}`,
       )
     }
     return {

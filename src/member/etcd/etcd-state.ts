@@ -2,6 +2,7 @@ import { dirname } from 'node:path'
 import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 import { AlarmType } from '../../wire/index.js'
 import { etcdDatabasePath } from '../data-directory/import-record.js'
@@ -49,7 +50,7 @@ export async function readEtcdState(files: FileSystem, location: EtcdLocation): 
   const corrupt = database.alarms.find(({ kind }) => kind === AlarmType.CORRUPT)
   if (corrupt !== undefined) {
     throw new Error(
-      `etcd has a CORRUPT alarm for member ${toHexId(corrupt.memberId)}; start etcd again, replace the corrupt member, and disarm the alarm`,
+      `etcd has a CORRUPT alarm for member ${toHexId(corrupt.memberId)}; ${advise('replace-corrupt-etcd-member')}`,
     )
   }
   const snapshot = await readRaftSnapshot(files, dirname(path))

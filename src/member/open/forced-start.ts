@@ -3,10 +3,11 @@
 import { join } from 'node:path'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { problem } from '../../domain/problems/kinds.js'
+import { advise } from '../../domain/remedies/advise.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { importRecordName } from '../data-directory/entries.js'
 import { removedError, startError } from '../errors.js'
-import { recoveryAdvice } from '../recover-command.js'
+import { recoverCommand } from '../recover-command.js'
 import type { IdentifiedStartup } from '../startup.js'
 
 /**
@@ -35,7 +36,7 @@ export async function concludeForce(
   await markers.write('forced', memberId)
   if (start.kind !== 'restart' || store.forceOutcome !== 'kept') return
   environment.logger.warn('ignoring --force-new-cluster, which the previous start had too', {
-    hint: `remove the flag; to force a new cluster again, start once without the flag or delete ${markers.pathOf('forced', memberId)}, and then start with --force-new-cluster`,
+    hint: advise('force-again', { marker: markers.pathOf('forced', memberId) }),
   })
   const ignored = `member ${configuration.name} ignores --force-new-cluster`
   problems.register(() => [problem('force-flag-ignored', ignored)])
@@ -48,12 +49,10 @@ async function isFromEtcd({ configuration, environment }: IdentifiedStartup): Pr
 }
 
 function noDataError({ configuration }: IdentifiedStartup, isFromEtcd: boolean): MetastoreError {
-  const text =
-    "--force-new-cluster: this member has never received the cluster's data; start it without the flag, and start a member that has the data.\n" +
-    `If none is left, ${isFromEtcd ? backToEtcd : recoveryAdvice(configuration)}`
+  const lastResort = isFromEtcd
+    ? advise('return-to-etcd', { guard: 'proxy' })
+    : advise('recover-if-none-left', { command: recoverCommand(configuration) })
+  const text = `--force-new-cluster: this member has never received the cluster's data; ${advise('start-without-force')}\n${lastResort}`
   // A code for lost data would make --auto-replace try to rejoin.
   return startError(configuration, 'data-directory-unusable', text)
 }
-
-const backToEtcd =
-  "stop all members, delete everything but etcd's files from their data directories, including proxy, and start etcd, which still has the data. Remove any lost member there, and migrate again"

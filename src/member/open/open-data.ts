@@ -2,6 +2,7 @@ import { ActivityLog } from '../../api/grpc/index.js'
 import type { AgreedTime } from '../../base/time/clock.js'
 import type { Problem } from '../../domain/problems/kinds.js'
 import type { ProblemSource } from '../../domain/problems/problem-sources.js'
+import { advise } from '../../domain/remedies/advise.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { RecoverySources, Topics } from '../../topics/controller/index.js'
 import { readIdentities } from '../admission/identities-file.js'
@@ -169,7 +170,7 @@ async function warnOfDirectory(startup: IdentifiedStartup): Promise<void> {
   // An unreadable copy must not keep the member from starting.
   const paths = location ? await new DataCopies(location).paths().catch(() => []) : []
   if (paths.length === 0) return
-  logger.warn('earlier data of this member is set aside; delete it once it is not needed', {
+  logger.warn(`earlier data of this member is set aside; ${advise('delete-set-aside-data')}`, {
     paths,
   })
 }

@@ -7,6 +7,7 @@ import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { isMajority } from '../../base/majority.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
+import { advise } from '../../domain/remedies/advise.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import { AlarmAction, AlarmType, type HashKVResponse } from '../../wire/index.js'
 import type { CorruptionCheckConfiguration } from '../configuration/index.js'
@@ -207,6 +208,6 @@ export class CorruptionCheck {
 
 /** The fatal error for a member whose data differs from that of its peers. */
 export function corruptError(memberId: bigint): MetastoreError {
-  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; move its data directory and any --wal-dir away, and start it with --replace NAME`
+  const message = `the data of member ${toHexId(memberId)} differs from that of the other members; ${advise('replace-damaged-member', { name: 'NAME' })}`
   return new MetastoreError('data-corrupt', message)
 }

@@ -1,9 +1,9 @@
 import type { Logger } from '../../base/logging/logger.js'
+import { advise } from '../../domain/remedies/advise.js'
 import type { MemoryStatus, MemoryWarning } from '../../store/index.js'
 import { spaceHint } from './cluster-log.js'
 
-const remedy =
-  'compact the history (set --auto-compaction-retention or --early-compaction=on), delete keys and compact, or give this member more memory'
+const remedy = advise('reduce-memory-use')
 
 const messages: Readonly<Record<MemoryWarning, string>> = {
   history:

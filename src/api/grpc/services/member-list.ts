@@ -1,5 +1,6 @@
 import { type Logger, RateLimitedLogger, silentLogger } from '../../../base/logging/logger.js'
 import type { Clock } from '../../../base/time/clock.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import { type Route, unary } from '../../../net/rpc/method.js'
 import { type Store, wireMember } from '../../../store/index.js'
@@ -31,7 +32,7 @@ export function memberListRoute(options: MemberListOptions): Route {
       if (needsWholeList(context)) throw error
       if (anonymousClientUrls) return 'client-urls'
       warnings.warn(
-        'denied the member list to a client that is not logged in; if it lists the members first, as Patroni up to 4.1.0 does, restart each member with --anonymous-client-urls',
+        `denied the member list to a client that is not logged in; ${advise('open-member-list')}`,
         { client: context.peer.address },
       )
       throw error

@@ -3,6 +3,7 @@
 import { prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { dataField } from '../../output/key-output.js'
 import { topicAdvice, topicOf } from './topic-access.js'
@@ -40,7 +41,7 @@ export function checkPrefixes(flags: AccessFlags & { force: boolean; all: boolea
       : `also covers keys such as ${quote(`${prefix}-other/key`)}`
     const meant = quote(prefix.replace(/\/?\**$/, '/'))
     throw configurationError(
-      `user add: the prefix ${quote(prefix)} ${problem}; use ${meant}, or add --force`,
+      `user add: the prefix ${quote(prefix)} ${problem}; ${advise('correct-prefix', { prefix: meant })}`,
     )
   }
 }

@@ -7,6 +7,7 @@ import {
 import { systemClock } from '../../../base/time/clock.js'
 import { type PointInTime, parsePointInTime } from '../../../base/time/point-in-time.js'
 import { type RemoteStore, readStatus } from '../../../client/index.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { KvService } from '../../../wire/generated/services.js'
 import { printPreview } from '../../output/dry-run.js'
 import { counted } from '../../output/printing.js'
@@ -94,6 +95,6 @@ async function requireWorkingBackup(store: RemoteStore): Promise<void> {
   const problem = findings.find(({ id }) => id === 'backup-failing' || id === 'backup-behind')
   if (problem === undefined) return
   throw new Error(
-    `the history may have no other copy: ${problem.detail}\nrepair the backup first, or add --force`,
+    `the history may have no other copy: ${problem.detail}\n${advise('force-compaction')}`,
   )
 }

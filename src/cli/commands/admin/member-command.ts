@@ -6,6 +6,7 @@ import { isMajority } from '../../../base/majority.js'
 import { redactUrl } from '../../../base/network/redact-url.js'
 import { pause, systemClock } from '../../../base/time/clock.js'
 import { type RemoteStore, readStatus } from '../../../client/index.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { AdminService, ClusterService } from '../../../wire/generated/services.js'
 import { Member } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
@@ -71,7 +72,7 @@ export function addMember(
     )
     if (rival !== undefined) {
       throw new Error(
-        `${describe(rival)} already has that name or peer URL; if it has lost its data, start it with --replace`,
+        `${describe(rival)} already has that name or peer URL; ${advise('replace-instead-of-adding')}`,
       )
     }
     if (command.flags['dry-run']) {
@@ -191,7 +192,7 @@ async function requireQuorum(
   if (isDown(removed) || isMajority(voters.length - down.length, voters.length)) return
   throw new Error(
     `removing ${describe(removed)} would cost the quorum, because these do not respond: ${down.map(describe).join(', ')}\n` +
-      'start or remove them first; if they are running but not reachable from here, add --force',
+      advise('force-removal'),
   )
 }
 

@@ -4,6 +4,7 @@ import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { parseSkipped } from '../../../base/errors/skipped-revisions.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { printedCommand } from '../../output/printed-command.js'
 
 interface Wanted {
@@ -17,25 +18,24 @@ interface Wanted {
 /** Rethrows the error, with the advice if its code is `compacted`. A backup has a skipped revision only from a history that was given up. */
 export function suggestBackup(error: unknown, wanted: Wanted): never {
   if (!hasCode(error, 'compacted') || parseSkipped(error.message)) throw error
-  const message = [`${error.message}.`, ...stepsFor(wanted)].join('\n')
+  const message = `${error.message}.\n${stepsFor(wanted)}`
   throw new MetastoreError(error.code, message, { cause: error })
 }
 
-function stepsFor({ name, isKey, point, endpoints }: Wanted): string[] {
+function stepsFor({ name, isKey, point, endpoints }: Wanted): string {
   const operand = name !== undefined && excerpt(name) === name ? name : isKey ? 'KEY' : 'PREFIX'
   // A relative time would have moved on by the time that the command is pasted.
   const at = 'timeMs' in point ? new Date(point.timeMs).toISOString() : String(point.revision)
   const read = (...flags: string[]) =>
     printedCommand('export', [operand], ['--from', 'BACKUP_URL', '--at', at, ...flags], undefined)
-  const opening = 'If you have a continuous backup, export --from reads the old values:'
   if (isKey) {
-    const put = printedCommand('put', [operand], [], endpoints)
-    return [opening, `  1. ${read('--format', 'raw', '--output', 'old')}`, `  2. ${put} < old`]
+    return advise('put-key-from-backup', {
+      exportCommand: read('--format', 'raw', '--output', 'old'),
+      putCommand: printedCommand('put', [operand], [], endpoints),
+    })
   }
-  return [
-    opening,
-    `  1. ${read('--output', 'old.json')}`,
-    `  2. ${printedCommand('import', ['old.json'], ['--prune', '--dry-run'], endpoints)}`,
-    '  3. To revert every change in that preview, repeat the import without --dry-run.',
-  ]
+  return advise('import-prefix-from-backup', {
+    exportCommand: read('--output', 'old.json'),
+    importCommand: printedCommand('import', ['old.json'], ['--prune', '--dry-run'], endpoints),
+  })
 }

@@ -3,6 +3,7 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { isRecordKey } from '../../../domain/keys/client-keys.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { fromText, neighborWarning } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import { printedCommand } from '../../output/printed-command.js'
@@ -68,7 +69,7 @@ export function runRollback(
 
 function suggestForce(error: unknown): never {
   if (!hasCode(error, 'rollback-conflict')) throw error
-  const message = `${error.message}, or add --force to roll back those changes too`
+  const message = `${error.message}, or ${advise('force-rollback')}`
   throw new MetastoreError(error.code, message, { cause: error })
 }
 

@@ -2,6 +2,7 @@ import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { isNamedLikeOffsets } from '../../../domain/keys/client-keys.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import {
   defaultUndoReason,
   prepareAtomicWrite,
@@ -93,7 +94,7 @@ async function getConsent(
   throw new MetastoreError(
     'rollback-conflict',
     `${excerpt(describeKey(first.key))}${others} changed after revision ${revision}, so nothing ` +
-      'was undone; add --force to overwrite the later changes',
+      `was undone; ${advise('force-undo')}`,
   )
 }
 
@@ -127,7 +128,7 @@ function conflictError({ key }: WriteConflict, force: boolean): MetastoreError {
   const name = key === undefined ? 'a key' : excerpt(describeKey(key))
   const advice = force
     ? 'stop the client that keeps changing it, and run the command again'
-    : 'run the command again to see the change, or add --force to overwrite it'
+    : advise('repeat-or-force-undo')
   const message = `${name} changed after the preview, so nothing was undone; ${advice}`
   return new MetastoreError('rollback-conflict', message)
 }

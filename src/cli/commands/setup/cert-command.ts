@@ -3,6 +3,7 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
 import { join, resolve } from 'node:path'
 import { shellWord } from '../../../base/encoding/quoting.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -76,17 +77,15 @@ export async function issueMember(
   for (const warning of warnings) printProblem(process.stderr, `warning: ${warning}`)
 
   const result = { ...describeMember(directory, member), expires: validity.notAfter, updated }
-  const start = `  ${startCommand(directory, member)}`
+  const start = startCommand(directory, member)
+  const { name, host } = member
   const nextSteps = known
-    ? [
-        `To replace ${member.name}, copy the folder to ${member.host} and start it there:`,
-        `${start} --replace ${member.name}`,
-      ]
+    ? advise('start-replacement', { name, host, command: start }).split('\n')
     : [
         'Add the member to the cluster:',
         `  metastore member add ${member.name} --peer-urls ${shellWord(result.peerUrl)}`,
         `Then copy the folder to ${member.host} and start it there:`,
-        start,
+        `  ${start}`,
       ]
   const notes = updated.map((path) => `Updated initial-cluster in ${path}.`)
   await report(command, process, result, [...notes, ...nextSteps])
@@ -111,9 +110,7 @@ async function issueClientUser(command: Subcommand<'cert client'>) {
   const issued = await issueDuringRotation(directory, { plan, next }, user, validity)
   const notes = [
     'A rotation is in progress. Keep a copy of the folder here, so that "metastore cert rotate finish" removes the old CA from its ca.crt.',
-    ...(issued.needsFirstStep
-      ? ['The certificate works once the members have the files of "metastore cert rotate start".']
-      : []),
+    ...(issued.needsFirstStep ? [advise('await-first-rotation-step')] : []),
   ]
   return { ...issued, user, directory, plan, expires: validity.notAfter, notes }
 }

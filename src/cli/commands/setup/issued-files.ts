@@ -5,6 +5,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { commonNameOf } from '../../../net/tls/certificate-fields.js'
 import { maxFileBytes } from './admin-folder.js'
 import { adminFolder, type ClusterPlan, parseSans } from './cluster-plan.js'
@@ -51,7 +52,7 @@ export function findIssuedFiles(
   for (const entry of [...entries, adminFolder]) {
     const folder = join(directory, entry)
     if (entry.endsWith('.p12')) {
-      warnings.push(`skipped ${folder}; replace it afterwards with "metastore cert browser USER"`)
+      warnings.push(`skipped ${folder}; ${advise('reissue-browser-certificate')}`)
     }
     const countBefore = leaves.length
     for (const { name, purpose, ca } of kinds) {

@@ -6,6 +6,7 @@ import * as v from 'valibot'
 import { parse } from 'yaml'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { maxFileBytes, planFiles, tokenSchema } from './admin-folder.js'
 import { sharedBackupKey } from './backup-key.js'
 import { adminFolder, type ClusterPlan, type PlannedMember, parseMember } from './cluster-plan.js'
@@ -56,7 +57,7 @@ function planOf(
     const rival = found.find(({ token, own }) => token !== each.token || own.name === each.own.name)
     if (rival === undefined || rival === each) continue
     throw new Error(
-      `${rival.folder} and ${each.folder} are not two members of one cluster; move one of them away`,
+      `${rival.folder} and ${each.folder} are not two members of one cluster; ${advise('move-rival-folder')}`,
     )
   }
   // The others' files may have a member's previous address, so its own comes last and wins.

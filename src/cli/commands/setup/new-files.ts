@@ -2,6 +2,7 @@ import { lstat, mkdir, mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { types } from 'node:util'
 import { platformFiles } from '../../../base/disk/platform-files.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { Folder } from './folder-contents.js'
 
 /** Folders and binary files, by name. */
@@ -15,7 +16,9 @@ export async function createEntries(directory: string, entries: Entries): Promis
   for (const name of entries.keys()) {
     const path = join(directory, name)
     if (await lstat(path).catch(() => undefined)) {
-      throw new Error(`${path} already exists; nothing was written. Move it away first`)
+      throw new Error(
+        `${path} already exists; nothing was written. ${advise('move-existing-file')}`,
+      )
     }
   }
   await mkdir(directory, { recursive: true })

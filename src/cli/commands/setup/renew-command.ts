@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { publishFile } from '../../../base/disk/publish-file.js'
 import { readTextFile } from '../../../base/disk/text-file.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { type Identity, renewCertificate } from '../../../net/tls/certificates.js'
 import { printLine, printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -77,7 +78,7 @@ async function renewalOf(
   { cas, days, nowMs }: RenewalOptions,
 ): Promise<Renewal | undefined> {
   if (path.endsWith('.p12')) {
-    throw new Error(`${path} cannot be renewed; move it away and run "metastore cert browser USER"`)
+    throw new Error(`${path} cannot be renewed; ${advise('replace-browser-certificate')}`)
   }
   const text = readTextFile(path, maxFileBytes)
   const certificate = parseCertificate(path, text)

@@ -10,6 +10,7 @@ import { publishFile } from '../../../base/disk/publish-file.js'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { commonNameOf } from '../../../net/tls/certificate-fields.js'
 import { type Identity, issueCertificate, type Validity } from '../../../net/tls/certificates.js'
 import { formatTable, printProblem } from '../../output/printing.js'
@@ -151,7 +152,7 @@ function requireMembers({ members }: ClusterPlan, { leaves }: IssuedFiles): void
   if (missing === undefined) return
   throw new Error(
     `the folder of member ${missing.name} is missing or incomplete; copy it here from ${missing.host}, without data/. ` +
-      'If you have removed the member, delete it from admin/cluster.json',
+      advise('forget-removed-member', { file: 'admin/cluster.json' }),
   )
 }
 

@@ -11,6 +11,7 @@ import {
   replicasUnsupported,
   singleCopyWarning,
 } from '../../../client/index.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { ClusterService, TopicsService } from '../../../wire/generated/services.js'
 import {
   Broker,
@@ -397,7 +398,7 @@ class TopicCommand {
     }
     if (isLost(described)) {
       this.#print(
-        `    to continue with the surviving records: ${acceptLossCommand(topic, partition)}`,
+        `    ${advise('accept-described-loss', { command: acceptLossCommand(topic, partition) })}`,
       )
     }
   }

@@ -1,4 +1,4 @@
-import { anyRecoverCommand, recoverySteps } from '../recovery-steps.js'
+import { advise } from '../../remedies/advise.js'
 import type { ProblemKind } from './kind.js'
 
 export const availabilityKinds = {
@@ -7,7 +7,7 @@ export const availabilityKinds = {
     scope: 'cluster',
     isTransient: true,
     title: 'No quorum',
-    remedy: `Start or reconnect a majority of the voting members.\nIf they are lost for good or have new addresses, recover ${recoverySteps()}`,
+    remedy: `Start or reconnect a majority of the voting members.\n${advise('recover-without-quorum')}`,
   },
   'no-leader': {
     severity: 'warning',
@@ -21,28 +21,20 @@ export const availabilityKinds = {
     scope: 'cluster',
     isTransient: true,
     title: 'A member is down or unreachable',
-    remedy:
-      'Start it, or check the network and its certificates. One that runs without its data looks down until it has rejoined, and its log says why. If it is lost for good, start a replacement with `--replace NAME`, or run `metastore member remove NAME`.',
+    remedy: `Start it, or check the network and its certificates. One that runs without its data looks down until it has rejoined, and its log says why. ${advise('replace-or-remove-member')}`,
   },
   'no-fault-tolerance': {
     severity: 'warning',
     scope: 'cluster',
     isTransient: true,
     title: 'One more failure stops the cluster',
-    remedy:
-      'Bring back the members that are down before you stop another. Grow a cluster of two to three with `metastore member add NAME --peer-urls URLS` and `metastore member promote NAME`.',
+    remedy: `Bring back the members that are down before you stop another. ${advise('grow-cluster')}`,
   },
   'recovery-incomplete': {
     severity: 'warning',
     scope: 'cluster',
     title: 'Members have not returned since a recovery',
-    remedy: [
-      'On the machine of each missing member, or its replacement:',
-      '1. Stop the member.',
-      `2. Run: \`${anyRecoverCommand}\``,
-      '3. Start the member.',
-      'To keep a smaller cluster instead, run `metastore member remove NAME` for each.',
-    ].join('\n'),
+    remedy: [advise('recover-missing-members'), advise('keep-smaller-cluster')].join('\n'),
   },
   'peer-link-down': {
     severity: 'warning',

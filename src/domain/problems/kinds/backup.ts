@@ -1,14 +1,8 @@
-import { rejoinSteps } from '../recovery-steps.js'
+import { advise } from '../../remedies/advise.js'
 import type { ProblemKind } from './kind.js'
 
 /** `TIMELINE` is filled in by the member that reports the problem. */
-const chooseHistory = [
-  '1. Stop all members, the leader last, and any other cluster that writes to the backup.',
-  "2. On the leader's machine, choose the data.",
-  "   To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`",
-  '   To keep this cluster and abandon those revisions, run: `metastore recover --config-file FILE --from local`',
-  rejoinSteps,
-].join('\n')
+const chooseHistory = advise('choose-history', { timeline: 'TIMELINE' })
 
 export const backupKinds = {
   'backup-failing': {
@@ -22,15 +16,13 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'member',
     title: "A member's keys do not match the backup",
-    remedy:
-      'Give the member a readable `--backup-key-file FILE` with every key that the backup uses; the member that last wrote it has them. Append keys instead of overwriting a file, which may hold the only copy. That takes effect without a restart. If the backup is not encrypted, or a key is lost, give every member a new `--backup-directory BACKUP_URL` instead.',
+    remedy: [advise('give-backup-keys'), advise('start-new-backup')].join(' '),
   },
   'backup-local': {
     severity: 'critical',
     scope: 'member',
     title: 'Backups go to the local disk instead of their URL',
-    remedy:
-      'Restart the member with `--backup-directory BACKUP_URL`, using a directory or `s3://BUCKET/PREFIX`. For another provider with an S3 API, also set `AWS_ENDPOINT_URL`.',
+    remedy: advise('correct-backup-url'),
   },
   'backup-behind': {
     severity: 'critical',
@@ -44,8 +36,7 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'member',
     title: 'The backup would not bring the cluster back',
-    remedy:
-      "Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. Look for damage with `metastore snapshot list BACKUP_URL --verify`, and move the damaged files out of the backup. The member's log has any error. It checks again within 5 minutes.",
+    remedy: `Give every member the same backup directory, permission to read all of its files, and a volume that holds the snapshot. ${advise('remove-damaged-backup-files')} The member's log has any error. It checks again within 5 minutes.`,
   },
   'backup-gap': {
     severity: 'warning',
@@ -58,15 +49,19 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'member',
     title: 'The backup is gone, or is another one',
-    remedy:
-      "Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory, and this clears within 10 seconds.",
+    remedy: `Mount the backup's disk, or put its files back. This clears once the member finds them. ${advise('accept-missing-backup', { file: 'backup-missing.json' })}`,
   },
   'recovery-ignored': {
     severity: 'critical',
     scope: 'cluster',
     title: 'The backup records a recovery that did not replace this cluster',
-    remedy:
-      'If a rehearsal or a copy has used this backup, delete the files `continuous/CLUSTER-recovered` and `continuous/recovery` from it, which gives up nothing. If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`',
+    remedy: [
+      advise('delete-rehearsal-marks', {
+        mark: 'continuous/CLUSTER-recovered',
+        claim: 'continuous/recovery',
+      }),
+      advise('give-up-one-cluster'),
+    ].join(' '),
   },
   'backup-unused': {
     severity: 'critical',
@@ -78,6 +73,6 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'cluster',
     title: 'A restore would not choose this cluster',
-    remedy: `If this is only a copy or an unrelated cluster, give it its own \`--backup-directory\`, which gives up nothing. Otherwise:\n${chooseHistory}`,
+    remedy: `${advise('separate-backup-of-copy')} Otherwise:\n${chooseHistory}`,
   },
 } as const satisfies Record<string, ProblemKind>

@@ -1,4 +1,4 @@
-import { rejoinSteps } from '../recovery-steps.js'
+import { advise } from '../../remedies/advise.js'
 import type { ProblemKind } from './kind.js'
 
 export const dataKinds = {
@@ -20,58 +20,31 @@ export const dataKinds = {
     severity: 'warning',
     scope: 'member',
     title: 'A member still has the flag of an earlier recovery',
-    remedy:
-      'Remove `--force-new-cluster` from its settings, and restart it. The flag applies again after a start without it.',
+    remedy: advise('drop-force-flag'),
   },
   'writes-lost': {
     severity: 'critical',
     scope: 'member',
     title: 'A majority has lost acknowledged writes, as by starting on old disks',
-    remedy: [
-      'To keep those writes and lose all later ones:',
-      '1. Stop all members.',
-      '2. On the member that has the writes, run: `metastore recover --config-file FILE --from local`',
-      rejoinSteps,
-      'To give those writes up instead:',
-      '1. Stop the member that has the writes.',
-      '2. On its machine, run: `metastore recover --config-file FILE --from cluster`',
-      '3. Start it.',
-    ].join('\n'),
+    remedy: [advise('keep-lost-writes'), advise('give-up-lost-writes')].join('\n'),
   },
   'writes-stranded': {
     severity: 'critical',
     scope: 'cluster',
     title: 'Former members have writes that the recovered cluster lacks',
-    remedy: [
-      'To keep their writes and lose all that this cluster has taken since its recovery:',
-      '1. Stop all members.',
-      '2. On the former member with the highest revision, run: `metastore recover --config-file FILE --from local`',
-      rejoinSteps,
-      'To keep this cluster and give their writes up, on each of those machines:',
-      '1. Stop the member.',
-      '2. Run: `metastore recover --config-file FILE --from cluster`',
-      '3. Start the member.',
-      'For one that will not return at that address, run `metastore member remove ID`.',
-    ].join('\n'),
+    remedy: [advise('keep-stranded-writes'), advise('give-up-stranded-writes')].join('\n'),
   },
   'data-corrupt': {
     severity: 'critical',
     scope: 'cluster',
     title: "The members' data differs, and writes are rejected",
-    remedy: [
-      'Continue from one member:',
-      '1. Stop all members.',
-      '2. On one whose data is right, run: `metastore recover --config-file FILE --from local`',
-      rejoinSteps,
-      '6. Run: `etcdctl alarm disarm`',
-    ].join('\n'),
+    remedy: advise('continue-from-one-member'),
   },
   'partitions-lost': {
     severity: 'critical',
     scope: 'cluster',
     title: 'Topic partitions have lost data',
-    remedy:
-      'Start any member that is down. Otherwise, find them with `metastore topic describe TOPIC` and run `metastore topic accept-loss TOPIC --partition NUMBER`.',
+    remedy: advise('find-lost-partitions'),
   },
   'partitions-waiting': {
     severity: 'critical',
@@ -79,8 +52,8 @@ export const dataKinds = {
     title: 'Topic partitions wait for their best copy after a recovery',
     remedy: [
       'Recover and start each machine that they wait for, and keep the backup reachable.',
-      'To continue without a machine, and lose the records that only it has, run: `metastore member remove NAME`',
-      'To continue one partition with what is reachable now, run: `metastore topic accept-loss TOPIC --partition NUMBER`',
+      advise('continue-without-machine'),
+      advise('continue-one-partition'),
     ].join('\n'),
   },
   'partitions-offline': {

@@ -1,15 +1,12 @@
+import { advise } from '../../remedies/advise.js'
 import type { ProblemKind } from './kind.js'
 
-const freeMemory =
-  'Delete keys and run `metastore compact now`, set `--auto-compaction-retention` or `--early-compaction=on`, or add memory. `metastore top` shows the largest prefixes.'
-const freeQuota =
-  'Delete keys and run `metastore compact now`, set `--early-compaction=on`, or raise `--quota-backend-bytes`. `metastore top` shows the largest prefixes.'
-const freeDisk =
-  "Free space or enlarge the disk. To shrink the data, delete keys and run `metastore compact now`, set `--early-compaction=on`, or shorten the topics' retention."
+const freeMemory = advise('free-memory')
+const freeQuota = advise('free-quota')
+const freeDisk = advise('free-disk')
 
 /** Precedes the remedy of a disk that has set-aside data. */
-export const setAsideRemedy =
-  "Unless topic partitions still wait for their best copy, move the folder `set-aside` from the member's data directory, and from any `--wal-dir`, to another disk. That needs no restart."
+export const setAsideRemedy = advise('move-set-aside-data', { folder: 'set-aside' })
 
 export const resourceKinds = {
   'disk-full': {

@@ -1,9 +1,13 @@
+import { advise } from '../../remedies/advise.js'
 import type { ProblemKind } from './kind.js'
 
 const renew =
   "Run `metastore cert renew FOLDER` or use your own CA, and copy the new certificates over the member's. No restart is needed."
-const replaceCa =
-  "In a cluster from `init`, run `metastore cert renew`, which extends the CAs, and copy the `.crt` files to the members and clients. To replace the CAs and keys too, then run `metastore cert rotate start` and follow its steps. With your own CA, add a new one to every member's and client's trusted CAs, and then issue all certificates from it."
+const replaceCa = [
+  advise('extend-cas', { extension: '.crt' }),
+  advise('rotate-cas'),
+  advise('replace-own-ca'),
+].join(' ')
 
 export const securityKinds = {
   'certificate-expired': {
@@ -54,8 +58,10 @@ export const securityKinds = {
     severity: 'warning',
     scope: 'cluster',
     title: 'A step of a CA rotation has not reached every member',
-    remedy:
-      "Copy the `.crt` and `.key` files of each member's folder to that member, from the directory where `cert rotate` last ran. Do not run the next step before that. Old keys work until every member has the last step's files. If your `admin/` is an older copy, update it instead.",
+    remedy: [
+      advise('copy-rotated-files', { certificates: '.crt', keys: '.key' }),
+      advise('update-admin-folder'),
+    ].join(' '),
   },
   'auth-disabled': {
     severity: 'warning',
@@ -68,7 +74,6 @@ export const securityKinds = {
     severity: 'warning',
     scope: 'cluster',
     title: 'A recovery has turned authentication off',
-    remedy:
-      'Run `metastore auth enable`, and check `metastore user list`. If it is meant to be off, confirm that with `etcdctl auth disable`.',
+    remedy: [advise('enable-auth-again'), advise('confirm-auth-off')].join(' '),
   },
 } as const satisfies Record<string, ProblemKind>

@@ -11,6 +11,7 @@ import {
 } from '../../../archive/replay/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { lazy } from '../../../base/async/lazy.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { type CreateDirectories, installData } from '../../../member/data-directory/install.js'
 import type { MemberIdentity } from '../../../member/data-directory/member-identity.js'
 import type { CapturedContents, KeyValueState, StateContents } from '../../../store/mvcc/index.js'
@@ -149,7 +150,7 @@ async function loneMemberWarnings(
   if (members === undefined || members.length < 2) return []
   return [
     `this member is restored as a cluster of its own, but the backup's cluster had ${members.length} members. ` +
-      'To restore several members as one cluster, move the restored data away, and restore each with its own --config-file FILE, or its --name, --initial-cluster and --initial-advertise-peer-urls',
+      advise('restore-as-one-cluster'),
   ]
 }
 

@@ -14,6 +14,7 @@ import {
 } from '../../../archive/target/index.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { hasCode } from '../../../base/errors/errors.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { readRaisedStarts } from './raised-starts.js'
 import {
@@ -93,7 +94,7 @@ export async function restoreFromFile(
   }
 }
 
-const unknownWarning = `if the cluster has already been restored since this snapshot was saved, its revisions are now reused and watchers miss events; in that case, move the restored data away, and restore every member with --bump-revision ${2 * defaultRaise}, and ${defaultRaise} more for each further restore`
+const unknownWarning = `if the cluster has already been restored since this snapshot was saved, its revisions are now reused and watchers miss events; ${advise('bump-if-restored-before', { revisions: String(2 * defaultRaise), step: String(defaultRaise) })}`
 
 /** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */
 async function readSiblings(target: Target, own: string): Promise<Siblings | undefined> {
@@ -129,6 +130,6 @@ function reuseWarnings(siblings: Siblings, restored: Restored, raisedBy: number)
   const saved = revision - addedRevisions
   const needed = raisedRevision(saved, defaultRaise, used) - saved
   return [
-    `the backups beside this snapshot already reach revision ${used}; unless they are of the cluster that this member joins, revisions are reused and watchers miss events: move the restored data away, and restore every member with --bump-revision ${needed}`,
+    `the backups beside this snapshot already reach revision ${used}; unless they are of the cluster that this member joins, revisions are reused and watchers miss events: ${advise('bump-past-backups', { revisions: String(needed) })}`,
   ]
 }

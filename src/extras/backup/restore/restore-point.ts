@@ -23,6 +23,7 @@ import { hasCode, MetastoreError, messageOf } from '../../../base/errors/errors.
 import { currentFormat } from '../../../base/formats.js'
 import { toHexId } from '../../../base/ids.js'
 import { pause } from '../../../base/time/clock.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { MemberIdentity } from '../../../member/data-directory/member-identity.js'
 import { readRaisedStarts } from './raised-starts.js'
 import type { RestoreOptions } from './restore.js'
@@ -135,7 +136,7 @@ export function planWithin(
   if (catalogue.timelines.length + catalogue.problems.length === 0) {
     const newest = catalogue.snapshots.at(-1)
     const advice = newest
-      ? `; to restore its newest snapshot, give ${target.locate(newest.name)} instead of --from`
+      ? `; ${advise('restore-newest-snapshot', { file: target.locate(newest.name) })}`
       : ''
     throw new MetastoreError(
       'backup-not-found',
@@ -166,7 +167,7 @@ function planOf(choice: Choice, { timelines }: Catalogue, requested: Point): Pla
     if (timeline === undefined || count === 0 || last.index < through.index) continue
     return { timeline, point, bases: bases.slice(0, count).reverse(), through }
   }
-  const message = `the point that member ${chosenBy} chose is no longer in the archive; move any restored data away, and restore every member with a new --initial-cluster-token`
+  const message = `the point that member ${chosenBy} chose is no longer in the archive; ${advise('restore-with-new-token')}`
   throw new MetastoreError('backup-not-found', message)
 }
 

@@ -1,6 +1,7 @@
 // The first round of the start that follows `metastore recover`, with nothing written.
 
 import { newFlagsOf } from '../../../archive/format/index.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { isUnstartedSeed } from '../../../member/data-directory/recovery-record.js'
 import { look, type Run } from './look.js'
 import { lookAtLocal } from './look-local.js'
@@ -28,7 +29,7 @@ export async function checkStart(given: Run): Promise<StartCheck> {
   if (backup?.abandoned !== undefined) {
     const isExposed = backup.abandoned.isEncrypted && run.configured?.encryption === undefined
     warnings.push(
-      `the member will back up to the abandoned backup${isExposed ? ', which is not encrypted' : ''}; unless the new one is lost, give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
+      `the member will back up to the abandoned backup${isExposed ? ', which is not encrypted' : ''}; unless the new one is lost, ${advise('recover-with-moved-backup', { flags: newFlagsOf(backup.abandoned) })}`,
     )
   }
   // A joining member is meant to wait.

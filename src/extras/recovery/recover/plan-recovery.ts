@@ -10,6 +10,7 @@ import {
 import { shellWord } from '../../../base/encoding/quoting.js'
 import { isMajority } from '../../../base/majority.js'
 import { isAt } from '../../../base/network/peer-address.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { recordLossClause } from '../../../member/decide/start-plan.js'
 import {
   ancestryAfter,
@@ -322,7 +323,7 @@ function planNamed(facts: RecoveryFacts, from: SourceKind): RecoveryPlan {
     // Writes would go to the abandoned backup, while the named one still passed for the latest.
     if (backup?.abandoned && backup.abandoned.url === named.location) {
       return stop('reject', 'this member would still back up to the abandoned backup', [
-        `give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
+        advise('recover-with-moved-backup', { flags: newFlagsOf(backup.abandoned) }),
       ])
     }
     const givesUp = [
@@ -386,7 +387,7 @@ function planUnnamed(facts: RecoveryFacts): RecoveryPlan {
   if (backup?.abandoned !== undefined) {
     return choose(
       `the backup is abandoned: the cluster has moved it to ${newUrlOf(backup.abandoned)}, which may have later writes`,
-      `give every member ${newFlagsOf(backup.abandoned)}, and run this command again`,
+      advise('recover-with-moved-backup', { flags: newFlagsOf(backup.abandoned) }),
     )
   }
   if (writeProblem !== undefined) {

@@ -1,5 +1,6 @@
 // How much of a plan a starting member may carry out, with no operator to ask. It is pure.
 
+import { advise } from '../../../domain/remedies/advise.js'
 import { isUnstartedSeed, type SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import type { Wait } from '../../../member/decide/start-plan.js'
 import { openClaim } from './copies.js'
@@ -66,7 +67,7 @@ export function planWithoutBackup({ prepared, command }: RecoveryFacts, remedy: 
   const keep = prepared?.kind === 'seed' && prepared.access ? ' --keep-access' : ''
   return awaitProof(
     ['the backup cannot be used'],
-    `${remedy}.\nTo continue without it, stop this member, and before you start it, run: ${command} --from ${source}${keep}`,
+    `${remedy}.\n${advise('continue-without-backup', { command, source, keep })}`,
   )
 }
 
@@ -88,7 +89,7 @@ function awaitCluster(facts: RecoveryFacts, plan: RecoveryPlan): Wait {
     kind: 'wait',
     reason: 'waiting for the recovered cluster',
     missing: plan.action === 'seed' ? unreachable : [plan.reason, ...unreachable],
-    hint: `start the member that was recovered first.\nIf it is lost, stop this one, and run: ${isAwaited ? fallbackCommand(facts) : facts.command}`,
+    hint: `start the member that was recovered first.\n${advise('continue-without-seed', { command: isAwaited ? fallbackCommand(facts) : facts.command })}`,
   }
 }
 

@@ -8,6 +8,7 @@ import {
   type Position,
 } from '../../../archive/format/index.js'
 import { shellWord } from '../../../base/encoding/quoting.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
 import { hasWritesOf } from '../ancestry/compare.js'
 import type { AccessChanges } from './access-changes.js'
@@ -97,7 +98,7 @@ export function choices(facts: RecoveryFacts): string[] {
     .filter((copy) => !former.includes(copy))
     .map(({ kind, label }) =>
       kind === 'peer' || kind === 'offer'
-        ? `to keep the data of ${label}, stop it and run there, with its settings: metastore recover --from local`
+        ? advise('keep-peer-data', { label })
         : `to keep ${label}: ${command} --from ${kind}`,
     )
   if (backup?.snapshot)
@@ -125,7 +126,7 @@ export function rehearsal(facts: RecoveryFacts): string {
   // Without peer TLS, a rehearsal can reach the production members in the backup, and then rejects the restore.
   const isOpen = facts.peerUrls.some((url) => url.startsWith('http:'))
   const place = isOpen ? ', on a machine that cannot reach the peer ports' : ''
-  return `to rehearse, create a separate cluster in an empty directory${place}: metastore init trial=127.0.0.31 && metastore recover --config-file trial/metastore.yaml --from ${source}${keyFlag(facts)}`
+  return advise('rehearse', { place, source, keyFlag: keyFlag(facts) })
 }
 
 export function describeEnd({ point, position }: NamedSource): string {

@@ -4,6 +4,7 @@ import { invariant, MetastoreError, messageOf } from '../../../base/errors/error
 import { currentFormat } from '../../../base/formats.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
 import { nextTurn, queueMicrotask } from '../../../base/time/timers.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { OrderedMap } from '../ordered-map.js'
 import { type LevelDatabase, openFailure, type RowChecksum } from './level-database.js'
 
@@ -417,7 +418,7 @@ function textOf({ sequence, position }: BatchId): string {
 function damaged(folder: string, what: string, cause?: unknown): MetastoreError {
   return new MetastoreError(
     'data-corrupt',
-    `data directory "${folder}" is damaged: ${what}; move this member's data and WAL directories away, and start it with --replace NAME; if it is the only member, run \`metastore recover --config-file FILE\` before you start it, without that flag`,
+    `data directory "${folder}" is damaged: ${what}; ${advise('replace-damaged-database')}`,
     { cause },
   )
 }

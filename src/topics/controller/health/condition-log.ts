@@ -1,4 +1,5 @@
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
@@ -16,7 +17,9 @@ export function logConditions(
     else if (condition === 'rebuilding')
       logger.warn('rebuilding a damaged partition replica', fields)
     else {
-      const hint = `start the other replicas, or run: ${acceptLossCommand(fields.topic, fields.partition)}`
+      const hint = advise('start-replicas-or-accept-loss', {
+        command: acceptLossCommand(fields.topic, fields.partition),
+      })
       logger.error('too few intact replicas remain to rebuild a partition', { ...fields, hint })
     }
   })

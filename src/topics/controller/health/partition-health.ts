@@ -2,6 +2,7 @@ import { excerpt } from '../../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { isMajority } from '../../../base/majority.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { ImpairedReplica } from '../../../wire/index.js'
 
 /** The states that need an operator's attention, most serious first. They overlap. */
@@ -79,6 +80,6 @@ export function dataLost({ topic, partition, replica, broker, down }: DataLoss):
   const where = `${replica.file} on broker ${excerpt(broker)}: ${replica.reason}`
   const hope =
     down.length === 0 ? '' : `first try to start ${excerpt(down.join(', '))}, which may have it; `
-  const remedy = `to continue with the surviving records, run: ${acceptLossCommand(topic, partition)}`
+  const remedy = advise('accept-partition-loss', { command: acceptLossCommand(topic, partition) })
   return new MetastoreError('partition-data-lost', `${what}: ${where}; ${hope}${remedy}`)
 }

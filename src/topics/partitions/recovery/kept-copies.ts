@@ -8,6 +8,7 @@ import {
 } from '../../../base/disk/set-aside.js'
 import { toHexId } from '../../../base/ids.js'
 import type { Logger } from '../../../base/logging/logger.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { GroupLog } from '../group-log.js'
 import {
   asideNumberOf,
@@ -86,7 +87,9 @@ export class KeptCopies {
     await fileSystem.syncDirectory(copy)
     if (names.length > 0) await fileSystem.syncDirectory(from)
     const event = await completeCopy(fileSystem, copies)
-    this.#logger?.warn('moved partition data aside; delete it once it is not needed', { ...event })
+    this.#logger?.warn(`moved partition data aside; ${advise('delete-set-aside-data')}`, {
+      ...event,
+    })
   }
 
   #copiesOf(name: string): string {

@@ -28,7 +28,7 @@ test('the member list needs a login by default, and one log line names the remed
   expect(await list(served)).toMatchObject({ message: 'etcdserver: user name is empty' })
   expect(await list(served, { authorization: outdatedToken })).toMatchObject({ code: 16 })
   expect(hints(served)).toHaveLength(1)
-  const remedy = remedyIn(hints(served)[0].message, 'restart each member with')
+  const remedy = remedyIn(hints(served)[0].message, 'open-member-list')
   await using opened = await serveWithAuth(...remedy.flag(flag))
   expect(await list(opened)).toEqual(urlsOnly(opened))
   expect(hints(opened)).toEqual([])

@@ -11,6 +11,7 @@ import {
   ClusterService,
 } from '../../../../src/wire/generated/services.js'
 import { methodRows } from '../../../../src/wire/methods.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { Authority, writeIdentity } from '../../../support/certificates.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { entryPoint, startMember } from '../../../support/member-process.js'
@@ -179,9 +180,11 @@ test('a removal may not cost the quorum', async () => {
   const run = (line) => runLine(line, { ETCDCTL_ENDPOINTS: cluster.endpoints.join() })
   await cluster.kill('c')
   await cluster.leader()
-  expect((await run('member remove b')).err).toMatch(/would cost the quorum.*member "c"/)
+  const { err } = await run('member remove b')
+  expect(err).toMatch(/would cost the quorum.*member "c"/)
+  const force = remedyIn(err, 'force-removal').command('--force')
   const { id } = JSON.parse((await run('member list --json')).out)[2]
-  expect(await run(`member remove ${id} --force`)).toMatchObject({ code: 0 })
+  expect(await run(`member remove ${id} ${force}`)).toMatchObject({ code: 0 })
   // This is the member that the command is connected to.
   expect(await run('member remove a')).toMatchObject({ code: 0 })
 })
@@ -221,7 +224,9 @@ test('compact asks, and keeps history that a failing backup lacks', async () => 
   expect((await run('compact 7d --yes')).out).toContain('Nothing to compact')
   const findings = [{ id: 'backup-failing', detail: 'no such bucket' }]
   vi.spyOn(client, 'readStatus').mockResolvedValue({ findings } as never)
-  expect((await run('compact 3 --yes')).err).toContain('no other copy: no such bucket')
+  const { err } = await run('compact 3 --yes')
+  expect(err).toContain('no other copy: no such bucket')
   expect((await run('get k --rev 2')).out).toBe('1')
-  expect(await run('compact 3 --yes --force')).toMatchObject({ code: 0 })
+  const force = remedyIn(err, 'force-compaction').command('--force')
+  expect(await run(`compact 3 --yes ${force}`)).toMatchObject({ code: 0 })
 })

@@ -8,6 +8,7 @@ import { scopeOf } from '../../../../src/cli/commands/history/diff-scope.js'
 import { readInvocation } from '../../../../src/cli/parsing/command-line.js'
 import { connectStore } from '../../../../src/client/index.js'
 import { TestClock } from '../../../../src/index.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 
 interface Input {
@@ -182,8 +183,9 @@ test('rollback --force succeeds although a key changes after every preview', asy
   const { run, values } = await start()
   const after = (words: string) => ({ read: () => run(words).then(() => 'y\n'), isTTY: true })
   const raced = await run('rollback a/ --to 3', after('put a/port 82'))
-  expect(raced).toMatchObject({ code: 1, err: expect.stringContaining('add --force') })
-  const forced = await run('rollback a/ --to 3 --force', after('put a/busy 1'))
+  expect(raced.code).toBe(1)
+  const force = remedyIn(raced.err, 'force-rollback').command('--force')
+  const forced = await run(`rollback a/ --to 3 ${force}`, after('put a/busy 1'))
   expect(forced.err).toContain('1 added, 1 changed, 2 deleted')
   expect(forced.out).toContain('To undo: metastore rollback a/ --to 8 ')
   expect(await values()).toBe('a/old 1 a/port 80')

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
+import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 
@@ -70,12 +71,13 @@ test('later changes are shown, and --yes alone does not overwrite them', async (
   for (const line of ['undo 3 --yes', 'undo 3 --yes --json']) {
     expect(await run(line)).toMatchObject({
       code: 1,
-      err: expect.stringMatching(/a\/new and 1 other key changed after revision 3.*add --force/),
+      err: expect.stringMatching(/a\/new and 1 other key changed after revision 3/),
     })
   }
   expect((await run('undo 3 --dry-run')).out).toContain('! a/port was changed again in revision 5')
   expect(await values()).toBe('a/new 2 a/port 82 a/port2 theirs')
-  expect(JSON.parse((await run('undo 3 --yes --json --force')).out)).toMatchObject({
+  const force = remedyIn((await run('undo 3 --yes')).err, 'force-undo').command('--force')
+  expect(JSON.parse((await run(`undo 3 --yes --json ${force}`)).out)).toMatchObject({
     undoneRevision: 3,
     revision: 7,
     added: 1,
@@ -102,12 +104,14 @@ test('the question names later changes, and only a yes overwrites them', async (
 
 test('a change after the preview needs --force, unless it is to another key', async () => {
   const { client, ask, values } = await start()
-  expect(await ask('undo 3', 'y', () => client.put('a/port', '82'))).toMatchObject({
+  const raced = await ask('undo 3', 'y', () => client.put('a/port', '82'))
+  expect(raced).toMatchObject({
     code: 1,
-    err: expect.stringMatching(/a\/port changed after the preview, so nothing was undone.*--force/),
+    err: expect.stringMatching(/a\/port changed after the preview, so nothing was undone/),
   })
   expect(await values()).toBe('a/new 1 a/port 82 a/port2 theirs')
-  const forced = await ask('undo 3 --force', 'y', () => client.delete('a/port'))
+  const force = remedyIn(raced.err, 'repeat-or-force-undo').command('--force')
+  const forced = await ask(`undo 3 ${force}`, 'y', () => client.delete('a/port'))
   expect(forced.err).toContain('in the end 2 added, 0 changed, 1 deleted')
   expect(await values()).toBe(undone)
   expect((await ask('undo 4', 'y', () => client.put('a/port', '83'))).code).toBe(0)

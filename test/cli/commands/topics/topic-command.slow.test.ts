@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
 import { connect } from '../../../../src/client/index.js'
 import { MetastoreCluster } from '../../../../src/embed/testing/metastore-cluster.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 
@@ -88,8 +89,11 @@ test('reads past a lost partition, and accepts a loss', async () => {
   await using server = await createMetastore(options)
   const run = (words: string) => topic(server.endpoints, words)
   const remedy = 'metastore topic accept-loss orders --partition 0\n'
-  expect((await run('read orders --partition 0')).problems).toContain(remedy)
-  expect((await run('describe orders')).out).toContain(remedy)
+  const { problems } = await run('read orders --partition 0')
+  const accept = remedyIn(problems, 'accept-partition-loss').command('topic')
+  expect(
+    remedyIn((await run('describe orders')).out, 'accept-described-loss').command('topic'),
+  ).toBe(accept)
   expect((await run('accept-loss orders --partition 1 --dry-run')).out).toMatch(/^would accept/)
   expect((await run('accept-loss orders --partition 1')).out).toMatch(
     /^accepted data loss .*\n {2}lost on a: .*partitions.*\n {2}no records survive\n/,
@@ -105,7 +109,7 @@ test('reads past a lost partition, and accepts a loss', async () => {
     1,
     [{ partition: 1, offset: 0, value: 'kept' }],
   ])
-  expect(JSON.parse((await run('accept-loss orders --partition 0 --json')).out)).toMatchObject({
+  expect(JSON.parse((await run(`${accept.replace('topic ', '')} --json`)).out)).toMatchObject({
     partition: 0,
     lost: [{ id: expect.stringMatching(/^[0-9a-f]{16}$/), name: 'a', condition: 'lost' }],
   })

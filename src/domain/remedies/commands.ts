@@ -1,0 +1,87 @@
+// Remedies that the other commands print.
+
+import { destructive, safe } from './remedy.js'
+
+export const commandRemedies = {
+  'start-replacement': destructive<'command' | 'name' | 'host'>({
+    commands: ({ command, name }) => [command, `--replace ${name}`],
+    text: ([start, replace], { name, host }) =>
+      [
+        `To replace ${name}, copy the folder to ${host} and start it there:`,
+        `  ${start} ${replace}`,
+      ].join('\n'),
+  }),
+  'await-first-rotation-step': safe({
+    commands: () => ['metastore cert rotate start'],
+    text: ([rotate]) => `The certificate works once the members have the files of "${rotate}".`,
+  }),
+  'forget-removed-member': destructive<'file'>({
+    text: (_, { file }) => `If you have removed the member, delete it from ${file}`,
+  }),
+  'move-rival-folder': destructive({
+    text: () => 'move one of them away',
+  }),
+  'move-existing-file': destructive({
+    text: () => 'Move it away first',
+  }),
+  'reissue-browser-certificate': safe({
+    commands: () => ['metastore cert browser USER'],
+    text: ([issue]) => `replace it afterwards with "${issue}"`,
+  }),
+  'replace-browser-certificate': destructive({
+    commands: () => ['metastore cert browser USER'],
+    text: ([issue]) => `move it away and run "${issue}"`,
+  }),
+  'put-key-from-backup': destructive<'exportCommand' | 'putCommand'>({
+    commands: ({ exportCommand, putCommand }) => [exportCommand, `${putCommand} < old`],
+    text: ([read, write]) =>
+      [
+        'If you have a continuous backup, export --from reads the old values:',
+        `  1. ${read}`,
+        `  2. ${write}`,
+      ].join('\n'),
+  }),
+  'import-prefix-from-backup': destructive<'exportCommand' | 'importCommand'>({
+    commands: ({ exportCommand, importCommand }) => [exportCommand, importCommand],
+    text: ([read, preview]) =>
+      [
+        'If you have a continuous backup, export --from reads the old values:',
+        `  1. ${read}`,
+        `  2. ${preview}`,
+        '  3. To revert every change in that preview, repeat the import without --dry-run.',
+      ].join('\n'),
+  }),
+  'force-rollback': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `add ${force} to roll back those changes too`,
+  }),
+  'force-undo': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `add ${force} to overwrite the later changes`,
+  }),
+  'repeat-or-force-undo': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `run the command again to see the change, or add ${force} to overwrite it`,
+  }),
+  'force-compaction': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `repair the backup first, or add ${force}`,
+  }),
+  'force-removal': destructive({
+    commands: () => ['--force'],
+    text: ([force]) =>
+      `start or remove them first; if they are running but not reachable from here, add ${force}`,
+  }),
+  'replace-instead-of-adding': destructive({
+    commands: () => ['--replace'],
+    text: ([replace]) => `if it has lost its data, start it with ${replace}`,
+  }),
+  'correct-prefix': safe<'prefix'>({
+    commands: () => ['--force'],
+    text: ([force], { prefix }) => `use ${prefix}, or add ${force}`,
+  }),
+  'accept-described-loss': destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([accept]) => `to continue with the surviving records: ${accept}`,
+  }),
+}

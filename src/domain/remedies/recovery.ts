@@ -1,0 +1,87 @@
+// Remedies that lead to `recover` or `snapshot restore`, and those that these commands print.
+
+import { recoverySteps, rejoinCommand, rejoinSteps } from './recovery-steps.js'
+import { destructive, type Remedy, safe } from './remedy.js'
+
+function recoverInTurn(condition: string): Remedy<'command'> {
+  return destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([recover]) =>
+      `${condition}, recover with each member's own settings, ${recoverySteps(recover)}`,
+  })
+}
+
+export const recoveryRemedies = {
+  'recover-if-most-lost': recoverInTurn('If most members have lost their data'),
+  'recover-to-choose': recoverInTurn('To choose what to restore'),
+  'recover-if-none-left': recoverInTurn('If none is left'),
+  'recover-if-others-lost': recoverInTurn('If they have lost their data too'),
+  'recover-if-others-gone': recoverInTurn('If they are gone for good'),
+  'recover-instead-of-replacing': recoverInTurn('If most have lost their data'),
+  'restart-with-moved-backup': safe<'flags'>({
+    commands: ({ flags }) => [flags],
+    text: ([settings]) => `restart every member with ${settings}.`,
+  }),
+  // A command that ends its line keeps its source in the status.
+  'restore-abandoned-backup': destructive<'command'>({
+    commands: ({ command }) => [`${command} --from backup`, rejoinCommand],
+    text: ([recover, rejoin]) =>
+      [
+        'If that backup is lost, or belongs to a copy of the cluster, restore this one without the later writes:',
+        '1. Stop every member.',
+        `2. On one machine, run: ${recover}`,
+        rejoinSteps(rejoin),
+      ].join('\n'),
+  }),
+  'recover-with-moved-backup': safe<'flags'>({
+    commands: ({ flags }) => [flags],
+    text: ([settings]) => `give every member ${settings}, and run this command again`,
+  }),
+  'keep-peer-data': destructive<'label'>({
+    commands: () => ['metastore recover --from local'],
+    text: ([recover], { label }) =>
+      `to keep the data of ${label}, stop it and run there, with its settings: ${recover}`,
+  }),
+  rehearse: destructive<'source' | 'keyFlag' | 'place'>({
+    commands: ({ source, keyFlag }) => [
+      'metastore init trial=127.0.0.31',
+      `metastore recover --config-file trial/metastore.yaml --from ${source}${keyFlag}`,
+    ],
+    text: ([init, recover], { place }) =>
+      `to rehearse, create a separate cluster in an empty directory${place}: ${init} && ${recover}`,
+  }),
+  'continue-without-backup': destructive<'command' | 'source' | 'keep'>({
+    commands: ({ command, source, keep }) => [`${command} --from ${source}${keep}`],
+    text: ([recover]) =>
+      `To continue without it, stop this member, and before you start it, run: ${recover}`,
+  }),
+  'continue-without-seed': destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([recover]) => `If it is lost, stop this one, and run: ${recover}`,
+  }),
+  'delete-recovery-record': destructive({
+    commands: () => ['metastore recover'],
+    text: ([recover]) => `delete it, and run "${recover}" again`,
+  }),
+  'bump-if-restored-before': destructive<'revisions' | 'step'>({
+    commands: ({ revisions }) => [`--bump-revision ${revisions}`],
+    text: ([bump], { step }) =>
+      `in that case, move the restored data away, and restore every member with ${bump}, and ${step} more for each further restore`,
+  }),
+  'bump-past-backups': destructive<'revisions'>({
+    commands: ({ revisions }) => [`--bump-revision ${revisions}`],
+    text: ([bump]) => `move the restored data away, and restore every member with ${bump}`,
+  }),
+  'restore-newest-snapshot': destructive<'file'>({
+    text: (_, { file }) => `to restore its newest snapshot, give ${file} instead of --from`,
+  }),
+  'restore-with-new-token': destructive({
+    commands: () => ['--initial-cluster-token'],
+    text: ([token]) => `move any restored data away, and restore every member with a new ${token}`,
+  }),
+  'restore-as-one-cluster': destructive({
+    commands: () => ['--config-file FILE'],
+    text: ([settings]) =>
+      `To restore several members as one cluster, move the restored data away, and restore each with its own ${settings}, or its --name, --initial-cluster and --initial-advertise-peer-urls`,
+  }),
+}

@@ -1,0 +1,117 @@
+// Remedies for a member that does not start, or stops.
+
+import { anyRecoverCommand, rejoinCommand, rejoinSteps } from './recovery-steps.js'
+import { destructive, safe } from './remedy.js'
+
+export const startupRemedies = {
+  'move-directories-away': destructive<'paths' | 'next'>({
+    text: (_, { paths, next }) => `move ${paths} away, and ${next}`,
+  }),
+  'replace-member': destructive<'name'>({
+    commands: ({ name }) => [`--replace ${name}`],
+    text: ([replace]) => `start it with ${replace}`,
+  }),
+  'replace-empty-member': destructive<'name'>({
+    commands: ({ name }) => [`--replace ${name}`],
+    text: ([replace]) => `start it with ${replace} to rejoin as a new member`,
+  }),
+  'create-empty-cluster': destructive<'marker'>({
+    text: (_, { marker }) => `To create a new, empty cluster instead, delete ${marker}`,
+  }),
+  'replace-damaged-member': destructive<'name'>({
+    commands: ({ name }) => [`--replace ${name}`],
+    text: ([replace]) =>
+      `move its data directory and any --wal-dir away, and start it with ${replace}`,
+  }),
+  'replace-damaged-database': destructive({
+    commands: () => ['--replace NAME', anyRecoverCommand],
+    text: ([replace, recover]) =>
+      `move this member's data and WAL directories away, and start it with ${replace}; if it is the only member, run \`${recover}\` before you start it, without that flag`,
+  }),
+  'replace-without-identities': destructive({
+    commands: () => ['--replace NAME'],
+    text: ([replace]) =>
+      `move the data directory and any --wal-dir away and start with ${replace}, or delete the file if there is no other member`,
+  }),
+  'make-room-to-rejoin': destructive({
+    commands: () => ['--replace NAME'],
+    text: ([replace]) =>
+      `free some space, or move the data to another disk and start with ${replace}`,
+  }),
+  'recover-damaged-member': destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([recover]) =>
+      [
+        'If the paths are right and their disks are mounted, replace the damaged data:',
+        `1. Run: ${recover}`,
+        '2. Start the member.',
+      ].join('\n'),
+  }),
+  'recover-and-start': destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([recover]) => [`1. Run: ${recover}`, '2. Start the member.'].join('\n'),
+  }),
+  'join-during-recovery': destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([recover]) =>
+      `During a recovery, stop this member instead, and before you start it, run: ${recover}`,
+  }),
+  'keep-own-data': destructive<'command'>({
+    commands: ({ command }) => [`${command} --from local`, rejoinCommand],
+    text: ([recover, rejoin]) =>
+      [
+        "To keep this member's data and lose theirs:",
+        '1. Stop all members.',
+        `2. On this machine, run: ${recover}`,
+        rejoinSteps(rejoin),
+      ].join('\n'),
+  }),
+  'keep-their-data': destructive<'command'>({
+    commands: ({ command }) => [`${command} --from cluster`],
+    text: ([recover]) =>
+      [
+        "To keep theirs and lose this member's:",
+        `1. On this machine, run: ${recover}`,
+        '2. Start the member.',
+      ].join('\n'),
+  }),
+  'forget-mismatch': destructive<'marker'>({
+    text: (_, { marker }) =>
+      `If the others ran on the wrong volumes and have their own again, delete ${marker}`,
+  }),
+  'resume-after-rehearsal': destructive<'markers' | 'inBackup' | 'afterwards'>({
+    commands: ({ markers }) => [`rm ${markers}`],
+    text: ([remove], { inBackup, afterwards }) =>
+      [
+        'If nobody has recovered this cluster, and that was a rehearsal or a copy, continue without a loss:',
+        `1. Stop the rehearsal${inBackup}.`,
+        `2. On this machine, run: ${remove}`,
+        `3. Start the member.${afterwards}`,
+      ].join('\n'),
+  }),
+  'clean-rehearsed-backup': destructive<'mark' | 'claim'>({
+    text: (_, { mark, claim }) =>
+      `correct --backup-directory if it has changed, and delete any files ${mark} and ${claim} from the backup`,
+  }),
+  'reclaim-rehearsed-backup': destructive<'file'>({
+    text: (_, { file }) =>
+      `If the status then reports backup-not-current, delete ${file} from the backup.`,
+  }),
+  'renew-spent-force': destructive<'marker'>({
+    commands: () => ['--force-new-cluster'],
+    text: ([force], { marker }) =>
+      `${force} has been used here, and applies again only after you delete ${marker}`,
+  }),
+  'force-again': destructive<'marker'>({
+    commands: () => ['--force-new-cluster'],
+    text: ([force], { marker }) =>
+      `remove the flag; to force a new cluster again, start once without the flag or delete ${marker}, and then start with ${force}`,
+  }),
+  'start-without-force': safe({
+    text: () => 'start it without the flag, and start a member that has the data.',
+  }),
+  'repeat-restore': destructive({
+    commands: () => ['snapshot restore'],
+    text: ([restore]) => `run the same ${restore} command again`,
+  }),
+}
