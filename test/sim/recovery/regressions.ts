@@ -111,4 +111,10 @@ export const regressions = [
     steps:
       '3 backup auto topics: rehearse, blackout, restore-stale 12, reassign b, race, backup-down',
   },
+  {
+    fault: 'of two simultaneous recoveries, the one that opened last is expected to prevail',
+    seed: 46000012,
+    steps:
+      '5 auto wal users: partition abd, kill c, restrict, blackout, clone b, race, keep-access e cluster, partition abe',
+  },
 ]

@@ -112,6 +112,8 @@ function servesUnlessReplaced({ site, ledger, groups }: Evidence, suspect: Repor
   if (groups.length > 0 || ledger.recoveringMs >= lastWriteMs) return
   // Empty members that began a cluster of their own may be stopped by those with data.
   if (ledger.eras.length > 1 && !latest.recovery && !latest.procedure) return
+  // Of two seeds that started at once, the one that opened first may have the later fork, which stops the other.
+  if (ledger.eras.some((era) => era !== latest && ledger.areSimultaneous(era, latest))) return
   const intact = [...ledger.disks].filter(
     ([name, { era, isOld, prepared, id, voters, mayBeRemoved }]) => {
       const { process, failure, disk } = site.machine(name)
