@@ -42,9 +42,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   }
 
   await run('PATH="$PWD:$PATH"')
-  await run(
-    'metastore init a=127.0.0.11 b=127.0.0.12 c=127.0.0.13 --backup-url backups; . admin/env',
-  )
+  await run(`${(await example(/127.0.0.11 b=/, 'production')).split('\n')[0]}; . admin/env`)
   for (const name of names) await start(name)
   await shows('metastore status --check', 'no problems')
   await run('etcdctl put key early')
@@ -53,6 +51,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   const files = 'cksum backups/continuous/current; ls backups'
   const before = await shell.run(files, timeout)
   await run('moment=$(date -u +%FT%T.%3NZ); mkdir rehearsal; cd rehearsal')
+  await run('unset METASTORE_BACKUP_KEY_FILE')
   await run((await example(/trial=/)).replace('/mnt/backups', '../backups'))
   await shows('. admin/env; etcdctl get key', 'early')
   await run('mkdir copy; cp ../a/*.* copy')
@@ -61,7 +60,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
     timeout,
   )
   const advice = remedyIn(output, 'rehearse').commands.join(' && ')
-  await run('mkdir again; cd again')
+  await run('. ../admin/env; mkdir again; cd again')
   await run(`${advice.replace('.31', '.32')} --yes; cd ..`)
   await run('cd ..; . admin/env')
   expect(await shell.run(files, timeout)).toEqual(before)
