@@ -8,7 +8,7 @@ export type Remedy = ReturnType<typeof remedyIn>
 
 /**
  * Asserts that the remedy was printed, and returns its printed commands and values.
- * `id` must be a string literal, because coverage.test.ts looks for it.
+ * `id` must be a string literal, because coverage.slow.test.ts looks for it.
  */
 export function remedyIn(printed: string, id: keyof typeof remedies) {
   const found = findRemedy(printed, remedies[id])
