@@ -129,8 +129,9 @@ const situations = {
 async function notCurrent(situation: string) {
   const cluster = await situations[situation]()
   expect(printed(cluster)).toMatch(
-    /^backup-not-current: .*at most 1 revision of this cluster, .* at most 2 revisions of the backup.*To restore.*To keep/ms,
+    /^backup-not-current: .*at most 1 revision of this cluster, .* at most 2 revisions of the backup/ms,
   )
+  remedyIn(printed(cluster), 'choose-history')
   return cluster
 }
 

@@ -279,11 +279,7 @@ test('rejects a learner of the snapshot until it is promoted', async () => {
 })
 
 test.each([
-  [
-    { name: 'new', isLearner: true },
-    3,
-    'member "new" is a learner; start etcd again, and promote or remove it',
-  ],
+  [{ name: 'new', isLearner: true }, 3, 'member "new" is a learner'],
   [{}, 0, 'member 0000000000000002 has never started'],
 ])('rejects the member %j', async (member, type, problem) => {
   await writeDatabase('3.6.0', { 2: member })

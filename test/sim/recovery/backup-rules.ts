@@ -4,6 +4,8 @@ import { latestTimelines, readCatalogue } from '../../../src/archive/format/inde
 import { describeArchive } from '../../../src/domain/problems/archive-summary.js'
 import { archiveOf } from '../../../src/domain/problems/backups.js'
 import type { Problem } from '../../../src/domain/problems/kinds.js'
+import { remedies } from '../../../src/domain/remedies/advise.js'
+import { findRemedy } from '../../remedies/printed.js'
 import { dataDirectory } from '../world/machine.js'
 import { writtenRange } from './backup.js'
 import { type Restored, restoreFrom, verify } from './backup-restore.js'
@@ -84,7 +86,7 @@ export async function isBackedUp(scene: Scene): Promise<boolean> {
 /** Follows the remedies. Nothing better than the present archive is left. */
 export async function repairBackup({ site }: Scene, findings: readonly Problem[]): Promise<void> {
   for (const { detail, remedy } of findings) {
-    const file = /delete `(\S+)` in the member's data directory/.exec(remedy)?.[1]
+    const file = findRemedy(remedy, remedies['accept-missing-backup'])?.values.file
     if (file) site.machine(/^member (\w)/.exec(detail)[1]).disk.erase(`${dataDirectory}/${file}`)
   }
   if (!findings.some(({ remedy }) => remedy.includes('--verify'))) return

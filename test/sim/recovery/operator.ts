@@ -1,7 +1,9 @@
 import { decodeAncestry } from '../../../src/archive/format/index.js'
+import { remedies } from '../../../src/domain/remedies/advise.js'
 import { absentMembers } from '../../../src/extras/recovery/ancestry/awaited.js'
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { enableAuth } from '../../../src/store/index.js'
+import { findRemedy } from '../../remedies/printed.js'
 import { peerUrlOf } from '../world/machine.js'
 import { isBackedUp, isLasting, mayMissFault, repairBackup } from './backup-rules.js'
 import type { Oracle } from './oracle.js'
@@ -84,14 +86,12 @@ export class Operator {
           await this.#look(5000, [name])
           continue
         }
-        const replace = /move its data directory .*away, and start it with (--replace \w)/.exec(
-          site.adviceOf(name),
-        )
+        const replace = findRemedy(site.adviceOf(name), remedies['replace-damaged-member'])
         if (replace) {
           // The ledger keeps the disk's writes, which the cluster must still have.
           site.machine(name).wipeDisk()
           oracle.records.forget(name)
-          site.launch(name, ...replace[1].split(' '))
+          site.launch(name, ...replace.commands[0].replace('NAME', name).split(' '))
           await this.#look(5000, [name])
           continue
         }

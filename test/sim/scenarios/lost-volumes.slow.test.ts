@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { remedyIn } from '../../remedies/printed.js'
 import { dataDirectory, peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { durationMs, expectEqualData, put, read, replaced } from './requests.js'
 
@@ -208,7 +209,7 @@ test.each([
     for (const name of ['b', 'c']) cluster.launch(name)
     for (const name of ['b', 'c']) {
       const { message } = await cluster.exited(name)
-      cluster.machine(name).disk.erase(/empty cluster instead, delete (.*)/.exec(message)[1])
+      cluster.machine(name).disk.erase(remedyIn(message, 'create-empty-cluster').values.marker)
     }
     for (const name of ['b', 'c']) cluster.launch(name)
     await cluster.converged()
