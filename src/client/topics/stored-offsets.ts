@@ -121,8 +121,9 @@ export class StoredOffsets {
   /** Returns whether any offset has moved back. */
   #followBack({ topicId }: StoredTopic, found: KeyValue | undefined): boolean {
     const stored = found && parseOffsets(found.value.toString())
-    if (stored?.topicId !== topicId || stored.isDeleted === true) return false
-    const positions = positionsIn(stored)
+    if (stored === undefined || (stored.topicId === topicId && stored.isDeleted)) return false
+    // A value from before the topic was re-created has none of its offsets.
+    const positions: Positions = stored.topicId === topicId ? positionsIn(stored) : new Map()
     const moved = [...this.#known].filter(([partition, known]) =>
       hasMovedBack(known, positions.get(partition)),
     )

@@ -271,6 +271,23 @@ test('a consumer starts over if its offset is from an epoch that was given up', 
   expect(topic.seen).toBe('ab(2>0)ab')
 })
 
+test.each([
+  ['cleared', { offsets: {}, isDeleted: true }],
+  ['not yet cleared', { offsets: { 0: 9 } }],
+])(
+  "a consumer starts over if a restore brings back an earlier topic's offsets, %s",
+  async (_, old) => {
+    const topic = new RestoredTopic('ab')
+    await topic.consume({ name: 'c', onGap: topic.onGap })
+    const { topicId } = JSON.parse(String(topic.stored.value))
+    const value = Buffer.from(JSON.stringify({ topicId: topicId - 1, owner: 'earlier', ...old }))
+    topic.restore(2)
+    topic.stored = { value, modRevision: 1 }
+    await topic.settle()
+    expect([topic.seen, topic.offsets]).toEqual(['ab(2>0)ab', { 0: 2 }])
+  },
+)
+
 test('an idle consumer fails if its key is missing from the restore', async () => {
   const topic = new RestoredTopic('ab')
   const { failure } = await topic.consume({ name: 'c' })

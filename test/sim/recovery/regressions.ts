@@ -117,4 +117,10 @@ export const regressions = [
     steps:
       '5 auto wal users: partition abd, kill c, restrict, blackout, clone b, race, keep-access e cluster, partition abe',
   },
+  {
+    fault: "a running consumer ignores that a restore has brought back an earlier topic's offsets",
+    seed: 45,
+    steps:
+      '1 backup auto topics programs: start a, kill a, race, restore-archive, recreate-topic, wipe a, recover a backup',
+  },
 ]
