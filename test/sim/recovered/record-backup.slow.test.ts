@@ -135,6 +135,25 @@ test('the backup outranks a witness on an old disk', async () => {
   await site.expectRecords('first', 'second')
 })
 
+test('the backup does not undo the appends that followed a start on an old disk', async () => {
+  const site = await archived(['first'], { names: 'abc' })
+  const machine = site.cluster.machine('b')
+  const partition = await site.partitionOn('b')
+  const old = site.cluster.copyOf(machine.disk)
+  await archive(site, 'second', 'third')
+  site.cluster.kill('b')
+  machine.disk = old
+  site.cluster.bucket.isUnreachable = () => true
+  site.launch('b')
+  await site.cluster.converged()
+  await site.cluster.advance(3000)
+  await site.append('later', [partition])
+  site.killAll()
+  site.cluster.bucket.isUnreachable = () => false
+  await site.bringBack('abc')
+  expect(await site.read(partition)).toEqual(['first', 'later'])
+})
+
 test('a backup that has lost its first records does not outrank a disk that has more', async () => {
   const site = await archived(['first', 'second', 'third'])
   const machine = site.cluster.machine('a')

@@ -48,6 +48,8 @@ export class RecordOracle {
   readonly #dropped = new Map<Era, Set<string>>()
   /** The partitions that have served, by era. */
   readonly #served = new Map<Era, Set<string>>()
+  /** The offsets at which each partition's epochs began. */
+  readonly #epochOffsets = new Map<string, number[]>()
   /** The moment that the operator chose last. */
   #untilMs = Infinity
 
@@ -170,6 +172,19 @@ export class RecordOracle {
     return [...this.#retracted].some((each) => this.appends.get(each).place === place)
   }
 
+  /**
+   * Whether the record has reused an offset that an old disk had lost, and an epoch began before the partition
+   * had grown back. A consumer that missed the rewind takes that epoch's start for the first lost record.
+   */
+  isBehindEpoch(record: string): boolean {
+    const { place, offset } = this.appends.get(record)
+    const lost = [...this.#retracted]
+      .map((each) => this.appends.get(each))
+      .flatMap((each) => (each.place === place ? each.offset : []))
+    const hides = (start: number) => offset < start && lost.includes(start)
+    return lost.includes(offset) && (this.#epochOffsets.get(place) ?? []).some(hides)
+  }
+
   /** A join gives up the partitions that its plan names, and a return to a revision what came after it. */
   recordRun(name: string, givesUp: readonly string[], untilMs: number | undefined): void {
     const giveUp = (phrase: string, fromMs: number) => {
@@ -277,9 +292,15 @@ export class RecordOracle {
     const served = new Map<string, number>()
     let offset = 0
     for (let end = 1; offset < end; ) {
-      const request = wire.ReadRequest.create({ ...partition, offset, earliest: true })
+      const request = wire.ReadRequest.create({
+        ...partition,
+        offset,
+        earliest: true,
+        withEpochs: true,
+      })
       const page = await this.#call(name, 'read', request)
       if (page === undefined) return committed
+      this.#epochOffsets.set(place, page.lineage?.epochs.map((each) => each.offset) ?? [])
       for (const [at, record] of page.records.entries())
         served.set(`${record}`, page.nextOffset - page.records.length + at)
       ;[offset, end] = [page.nextOffset, page.endOffset]

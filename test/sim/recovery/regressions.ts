@@ -123,4 +123,9 @@ export const regressions = [
     steps:
       '1 backup auto topics programs: start a, kill a, race, restore-archive, recreate-topic, wipe a, recover a backup',
   },
+  {
+    fault: 'the backup undoes the appends that followed a start on an old disk',
+    seed: 78927696,
+    steps: '3 backup users topics programs clocks: start bc, old-disk a, move abcd',
+  },
 ]

@@ -16,6 +16,7 @@ import { within } from '../within.js'
 import { awaitedMachines, bestCopy, isVouched } from './choose-source.js'
 import type { HeldPartitions } from './held-partitions.js'
 import { writeLineages } from './holds.js'
+import { withoutRewound } from './rewinds.js'
 import type { RecoverySources, SavedCopies } from './sources.js'
 
 const describeTimeoutMs = 2000
@@ -190,7 +191,15 @@ export class Coordinator {
     const unsure = due.filter(isUnsure)
     if (unsure.length === 0) return
     for (const { groupId } of unsure) this.#waits.set(groupId, [backupName])
-    const saved = ends && (await backup.read(wanted(unsure), signal).catch(unread))
+    const vouched = unsure.flatMap(
+      ({ copies, isComplete }) => (isComplete && bestCopy(copies)) || [],
+    )
+    const read = async () =>
+      withoutRewound(
+        await backup.read(wanted(unsure), signal),
+        new Map(vouched.map((copy) => [copy.groupId, copy])),
+      )
+    const saved = ends && (await read().catch(unread))
     await this.#resume(
       unsure.filter(({ hold }) => saved || hold.skipsBackup),
       saved,

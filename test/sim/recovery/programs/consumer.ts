@@ -111,6 +111,7 @@ class Worker {
       const undone = due.filter(
         (record) =>
           !keys?.some(({ key }) => key === this.key('work', record)) &&
+          !oracle.records.isBehindEpoch(record) &&
           // Work that was lost before its commit leaves no trace in the stored offset.
           !(this.handled.has(record) && this.interrupted.has(record)),
       )
