@@ -13,9 +13,17 @@ import { imageHealthCheck } from './containers.js'
 const tls = '--cert-file server.crt --key-file server.key'
 const mutual = `--listen-client-urls https://127.0.0.1:PORT1 ${tls} --trusted-ca-file ca.crt`
 const onlyClient = `${mutual} --client-cert-allowed-cn client`
+const peer = 'http://127.0.0.1:PORT2'
+const oneOfTwo =
+  `--name a --listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer} ` +
+  `--initial-cluster a=${peer},b=http://127.0.0.1:PORT3`
 
 /** Starts a member in a folder with certificates. Its check shares neither folder nor variables. */
-async function start(line: string, variables: Record<string, string> = {}) {
+async function start(
+  line: string,
+  variables: Record<string, string> = {},
+  readyText = 'ready to serve client requests',
+) {
   const folder = await temporaryFolder('health')
   onTestFinished(() => folder.remove())
   const ports = await freePorts(3)
@@ -40,7 +48,7 @@ async function start(line: string, variables: Record<string, string> = {}) {
     args: [entryPoint, ...fill(line).split(' ').filter(Boolean)],
     env: { ...Object.fromEntries(env), ETCD_GRPC_SERVER: testHost },
     cwd: folder.path,
-    readyText: 'ready to serve client requests',
+    readyText,
   })
   onTestFinished(() => member[Symbol.asyncDispose]())
   // Other tests run members too.
@@ -79,12 +87,16 @@ describe("the image's health check", () => {
     expect(await check()).toMatch(/^1: .*found no running member/)
   })
 
+  test('does not blame the certificate while the member waits to join', async () => {
+    const line = `${mutual} ${oneOfTwo} --initial-cluster-state existing`
+    const { check } = await start(line, {}, '"decision":"wait"')
+    const output = await check()
+    expect(output).toMatch(/^1: .*is not listening yet/s)
+    expect(output).not.toContain('certificate')
+  })
+
   test('fails without a quorum', async () => {
-    const peer = 'http://127.0.0.1:PORT2'
-    const { check } = await start(
-      `--port PORT1 --name a --listen-peer-urls ${peer} --initial-advertise-peer-urls ${peer} ` +
-        `--initial-cluster a=${peer},b=http://127.0.0.1:PORT3 --wait-cluster-ready-timeout 1ms`,
-    )
+    const { check } = await start(`--port PORT1 ${oneOfTwo} --wait-cluster-ready-timeout 1ms`)
     expect(await check()).toMatch(/^1: .*is not ready/)
   })
 })

@@ -3,6 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest, type RequestOptions } from 'node:https'
 import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { systemCodeOf } from '../../../base/disk/io-errors.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { endpointOf } from '../../../base/network/address.js'
@@ -71,10 +72,14 @@ function chooseMember(members: readonly MemberProcess[], pid: string | undefined
 /** Returns the first URL that responds, if the member is ready. */
 async function requireReady(configuration: Configuration, given?: Identity): Promise<string> {
   const problems = new Set<string>()
+  let isListening = false
   for (const probe of probesOf(configuration, given)) {
     const { url, identity } = probe
     const response = await requestReadiness(probe, configuration).catch((error: unknown) => {
-      const used = identity === undefined ? '' : ` with the certificate ${identity.cert}`
+      const isClosed = systemCodeOf(error) === 'ECONNREFUSED'
+      isListening ||= !isClosed
+      const used =
+        identity === undefined || isClosed ? '' : ` with the certificate ${identity.cert}`
       problems.add(`cannot reach ${url.text}${used}: ${messageOf(error).trim()}`)
     })
     if (response === undefined) continue
@@ -82,7 +87,9 @@ async function requireReady(configuration: Configuration, given?: Identity): Pro
     throw new Error(`${url.text} is not ready: ${excerpt(await text(response))}`)
   }
   if (problems.size === 0) throw new Error('the member has no URL with a fixed port')
-  if (configuration.clientTls?.clients.isRequired) {
+  if (!isListening)
+    problems.add('the member is not listening yet; its log says what it is waiting for')
+  else if (configuration.clientTls?.clients.isRequired) {
     problems.add(
       'if the member rejects the certificate, set ETCDCTL_CERT and ETCDCTL_KEY, or add an http URL to --listen-metrics-urls',
     )
