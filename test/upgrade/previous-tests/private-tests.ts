@@ -1,4 +1,5 @@
 import { parseSource } from '../../tidy/source-tree.js'
+import { importsReachedFrom } from './import-walk.js'
 
 /** The package's entry points, the modules whose classes they export, and the command line. */
 const entryPoint =
@@ -13,16 +14,9 @@ export function privateTests(released: ReadonlyMap<string, string>): string[] {
   const imports = new Map(
     [...released].map(([path, text]) => [path, parseSource(path, text).imports]),
   )
-  const isPrivate = (test: string): boolean => {
-    const needed = new Set([test])
-    for (const path of needed) {
-      for (const { from, specifier, typeOnly } of imports.get(path) ?? []) {
-        if (typeOnly) continue
-        if (specifier === 'node:child_process' || entryPoint.test(from ?? '')) return false
-        if (from !== undefined) needed.add(from)
-      }
-    }
-    return true
-  }
+  const isPrivate = (test: string): boolean =>
+    !importsReachedFrom(test, (path) => imports.get(path)).some(
+      ({ from, specifier }) => specifier === 'node:child_process' || entryPoint.test(from ?? ''),
+    )
   return [...released.keys()].filter((path) => path.endsWith('.test.ts') && isPrivate(path))
 }

@@ -1,11 +1,14 @@
 import { transformSync } from 'rolldown/utils'
-import type { SourceFile } from '../../tidy/source-tree.js'
+import type { NamedImport, SourceFile } from '../../tidy/source-tree.js'
+import { importsReachedFrom } from './import-walk.js'
 
 /** Programs that tests start, and setup that they run with, without importing them. */
 const unimported = /^test\/(runner\/.*-setup\.ts|(cli|client|embed)\/.*\.([cm]?js|run\.ts))$/
 
 /** Most tests import this, and it decides only when a condition is checked. */
 const polling = 'test/support/wait-for.ts'
+
+const isHelper = ({ from }: NamedImport) => from?.startsWith('test/') && from !== polling
 
 const withoutSuffix = (path: string) => path.replace(/\.(slow|rare)(?=\.test\.ts$)/, '')
 
@@ -29,13 +32,8 @@ export function repeatedTests(
     return before === now || compiled(path, before) === compiled(path, now)
   }
   const isRepeated = (test: string): boolean => {
-    const needed = new Set([test])
-    for (const path of needed) {
-      for (const { from, typeOnly } of successorOf(path)?.imports ?? []) {
-        if (from?.startsWith('test/') && from !== polling && !typeOnly) needed.add(from)
-      }
-    }
-    return [...needed].every(isSame)
+    const helpers = importsReachedFrom(test, (path) => successorOf(path)?.imports.filter(isHelper))
+    return isSame(test) && helpers.every(({ from }) => isSame(from))
   }
   const paths = [...released.keys()]
   if (!paths.filter((path) => unimported.test(path)).every(isRepeated)) return []
