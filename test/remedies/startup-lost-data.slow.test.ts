@@ -164,7 +164,7 @@ describe('a member with a corrupt identities file', () => {
     const { cluster, disk } = await corrupt(names, ['--auto-replace'])
     const { capacityBytes } = disk
     disk.capacityBytes = disk.usedBytes + 100
-    const remedy = remedyIn(await errorOf(cluster, 'a'), 'make-room-to-rejoin')
+    const remedy = remedyIn(await errorOf(cluster, 'a'), 'free-space-to-rejoin')
     if (choice === 'move') erase(cluster, 'a', dataDirectory)
     disk.capacityBytes = capacityBytes
     await cluster.start('a', choice === 'move' ? remedy.flag('--replace', { NAME: 'a' }) : [])

@@ -33,7 +33,7 @@ export const startupRemedies = {
     text: ([replace]) =>
       `move the data directory and any --wal-dir away and start with ${replace}, or delete the file if there is no other member`,
   }),
-  'make-room-to-rejoin': destructive({
+  'free-space-to-rejoin': destructive({
     commands: () => ['--replace NAME'],
     text: ([replace]) =>
       `free some space, or move the data to another disk and start with ${replace}`,

@@ -77,7 +77,7 @@ export class DataCopies {
       if (bytes <= freeBytes) continue
       throw directoryError(
         `${path}: no space to keep this member's data while it rejoins the cluster (${bytes} bytes needed, ${freeBytes} free); ` +
-          advise('make-room-to-rejoin'),
+          advise('free-space-to-rejoin'),
       )
     }
   }
