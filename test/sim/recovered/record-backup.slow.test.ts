@@ -152,6 +152,9 @@ test('the backup does not undo the appends that followed a start on an old disk'
   site.cluster.bucket.isUnreachable = () => false
   await site.bringBack('abc')
   expect(await site.read(partition)).toEqual(['first', 'later'])
+  expect(site.cluster.logs('b').map(({ message }) => message)).toContainEqual(
+    expect.stringContaining('any later records are lost'),
+  )
 })
 
 test('a backup that has lost its first records does not outrank a disk that has more', async () => {

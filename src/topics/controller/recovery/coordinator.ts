@@ -16,7 +16,7 @@ import { within } from '../within.js'
 import { awaitedMachines, bestCopy, isVouched } from './choose-source.js'
 import type { HeldPartitions } from './held-partitions.js'
 import { writeLineages } from './holds.js'
-import { withoutRewound } from './rewinds.js'
+import { findRewound } from './rewinds.js'
 import type { RecoverySources, SavedCopies } from './sources.js'
 
 const describeTimeoutMs = 2000
@@ -194,12 +194,11 @@ export class Coordinator {
     const vouched = unsure.flatMap(
       ({ copies, isComplete }) => (isComplete && bestCopy(copies)) || [],
     )
-    const read = async () =>
-      withoutRewound(
-        await backup.read(wanted(unsure), signal),
-        new Map(vouched.map((copy) => [copy.groupId, copy])),
-      )
-    const saved = ends && (await read().catch(unread))
+    const compare = async (copies: SavedCopies) => ({
+      ...copies,
+      rewound: await findRewound(copies, vouched),
+    })
+    const saved = ends && (await backup.read(wanted(unsure), signal).then(compare).catch(unread))
     await this.#resume(
       unsure.filter(({ hold }) => saved || hold.skipsBackup),
       saved,
@@ -250,7 +249,7 @@ export class Coordinator {
 
   async #resume(
     due: readonly Due[],
-    saved: SavedCopies | undefined,
+    saved: (SavedCopies & { readonly rewound: ReadonlySet<bigint> }) | undefined,
     revision: number,
     signal: CancelSignal,
   ): Promise<void> {
@@ -266,8 +265,9 @@ export class Coordinator {
       const all = fields ? [...copies, { ...PartitionCopy.create(fields), brokerId: 0n }] : copies
       const term = firstTermOf(0n, [], Math.max(hold.term, ...all.map(({ term }) => term)))
       const empty = { ...PartitionCopy.create({ groupId, source: 'none' }), brokerId: 0n }
-      const copy = bestCopy(all) ?? (hold.isAccepted || hold.isRestored ? empty : undefined)
-      // A damaged copy may go further than the best one.
+      const usable = saved?.rewound.has(groupId) ? copies : all
+      const copy = bestCopy(usable) ?? (hold.isAccepted || hold.isRestored ? empty : undefined)
+      // A damaged or abandoned copy may go further than the best one.
       const isShort = all.some(({ committedOffset }) => committedOffset > (copy?.endOffset ?? 0))
       return { groupId, before, copy, term, isComplete: isComplete && !isShort }
     })

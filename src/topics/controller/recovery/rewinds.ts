@@ -1,26 +1,42 @@
-import { type RecordSpan, SpanMeter } from '../../partitions/index.js'
+import type { PartitionCopy } from '../../../wire/index.js'
+import { headerOf, isGap } from '../../partitions/records/record-batch.js'
 import type { SavedCopies } from './sources.js'
 
 /**
- * Leaves out the partitions that an old disk has rewound, and that have had appends since which the backup lacks.
- * Its copy of such a partition is longer, but is no longer the one that clients have read and extended.
+ * Finds the partitions that have acknowledged appends after an old disk rewound them. The backup's copy of such a
+ * partition may be longer, but is no longer the one that clients have read and extended.
  * @param vouched the best copy of each partition that a quorum vouches for
  */
-export async function withoutRewound(
+export async function findRewound(
   saved: SavedCopies,
-  vouched: ReadonlyMap<bigint, RecordSpan>,
-): Promise<SavedCopies> {
-  const meters = new Map<bigint, SpanMeter>()
-  for (const [id, span] of saved.spans) {
-    const own = vouched.get(id)
-    if (own && own.lastMs > span.lastMs) meters.set(id, new SpanMeter({ offset: own.endOffset }))
-  }
-  if (meters.size === 0) return saved
-  // After a clock was set back, a copy can have the later date although the backup continues it.
+  vouched: readonly PartitionCopy[],
+): Promise<Set<bigint>> {
+  const isLater = ({ groupId, lastMs }: PartitionCopy) =>
+    lastMs > (saved.spans.get(groupId)?.lastMs ?? lastMs)
+  const later = new Map(
+    vouched
+      .filter(isLater)
+      .filter(isCommitted)
+      .map((copy) => [copy.groupId, copy]),
+  )
+  const rewound = new Set<bigint>()
+  if (later.size === 0) return rewound
+  // A later date can also come from a wrong clock, so the backup must have another batch in place of the last.
   await saved.source(async ({ groupId, offset, batches }) => {
-    meters.get(groupId)?.add(offset, batches)
+    const copy = later.get(groupId)
+    if (copy === undefined) return
+    let start = offset
+    for (const batch of batches) {
+      const { count, dateMs } = headerOf(batch)
+      const isInPlace = start < copy.endOffset && copy.endOffset <= start + count
+      if (isInPlace && !isGap(batch) && Math.floor(dateMs) !== copy.lastMs) rewound.add(groupId)
+      start += count
+    }
   })
-  const isRewound = (id: bigint) =>
-    meters.has(id) && meters.get(id)?.span.lastMs !== vouched.get(id)?.lastMs
-  return { ...saved, spans: new Map([...saved.spans].filter(([id]) => !isRewound(id))) }
+  return rewound
+}
+
+/** A stored commit index lags, but a sole voter commits whatever it stores. */
+function isCommitted({ committedOffset, endOffset, voterSets }: PartitionCopy): boolean {
+  return committedOffset === endOffset || voterSets.every(({ voters }) => voters.length === 1)
 }

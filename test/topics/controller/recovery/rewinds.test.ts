@@ -1,30 +1,49 @@
 import { expect, test } from 'vitest'
-import { withoutRewound } from '../../../../src/topics/controller/recovery/rewinds.js'
-import { encodeRecords } from '../../../../src/topics/partitions/records/record-batch.js'
+import { findRewound } from '../../../../src/topics/controller/recovery/rewinds.js'
+import { encodeGap, encodeRecords } from '../../../../src/topics/partitions/records/record-batch.js'
+import { PartitionCopy } from '../../../../src/wire/index.js'
 
 const groupId = 1n
+const record = (dateMs) =>
+  encodeRecords([Buffer.from('x')], { producerId: 0n, sequence: 0 }, dateMs)
 
-/** A partition with one record for each date. */
-const spanOf = (dates: number[]) => ({
-  firstOffset: 0,
-  endOffset: dates.length,
-  missing: 0,
-  lastMs: dates.at(-1),
+/** A partition is given as the dates of its records. In the backup, they begin at `offset`. */
+async function isRewound({
+  saved = [10, 20, 30],
+  offset = 0,
+  batches = saved.map(record),
+  disk = [10, 40],
+  committedOffset = disk.length,
+  voters = 3,
+}) {
+  const endOffset = offset + saved.length
+  const span = { firstOffset: offset, endOffset, missing: 0, lastMs: saved.at(-1) ?? 0, term: 0 }
+  const copy = PartitionCopy.create({
+    groupId,
+    endOffset: disk.length,
+    committedOffset,
+    lastMs: disk.at(-1),
+    voterSets: [{ voters: Array(voters).fill({ brokerId: 1n }) }],
+  })
+  const source = (add) => add({ groupId, offset, batches })
+  return (await findRewound({ spans: new Map([[groupId, span]]), source }, [copy])).has(groupId)
+}
+
+test.each([
+  ['a committed append', {}],
+  ["a sole voter's append", { committedOffset: 1, voters: 1 }],
+])('%s in place of an archived one shows a rewind', async (_, given) => {
+  expect(await isRewound(given)).toBe(true)
 })
 
 test.each([
-  ['it continues the disk', [10, 20, 30], [10, 20], true],
-  ['it continues the disk after the clock was set back', [10, 90, 30], [10, 90], true],
-  ["it has overwritten the disk's last append", [10, 20, 30], [10, 15], true],
-  ['no quorum vouches for a disk', [10, 20, 30], undefined, true],
-  ['the disk has had appends since its rewind', [10, 20, 30], [10, 40], false],
-])('whether the backup counts if %s', async (_, savedDates, diskDates, counts) => {
-  const origin = { producerId: 0n, sequence: 0 }
-  const batches = savedDates.map((dateMs) => encodeRecords([Buffer.from('x')], origin, dateMs))
-  const saved = {
-    spans: new Map([[groupId, { ...spanOf(savedDates), term: 0 }]]),
-    source: (add) => add({ groupId, offset: 0, batches }),
-  }
-  const vouched = new Map(diskDates && [[groupId, spanOf(diskDates)]])
-  expect((await withoutRewound(saved, vouched)).spans.has(groupId)).toBe(counts)
+  ['the backup continues the disk', { disk: [10, 20] }],
+  ['the backup continues it after the clock was set back', { saved: [10, 40, 30] }],
+  ["the disk's last append was overwritten", { disk: [10, 15] }],
+  ["the disk's last append may not have committed", { committedOffset: 1 }],
+  ["all of the backup's records have expired", { saved: [], offset: 1000 }],
+  ["retention has passed the disk's last record", { offset: 5 }],
+  ['the backup has a gap in its place', { batches: [record(10), encodeGap(1, 20), record(30)] }],
+])('there is no rewind if %s', async (_, given) => {
+  expect(await isRewound(given)).toBe(false)
 })
