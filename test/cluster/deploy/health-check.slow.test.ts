@@ -88,7 +88,7 @@ describe("the image's health check", () => {
   })
 
   test('does not blame the certificate while the member waits to join', async () => {
-    const line = `${mutual} ${oneOfTwo} --initial-cluster-state existing`
+    const line = `${mutual.replace('PORT1', 'PORT1,unixs://localhost:1')} ${oneOfTwo} --initial-cluster-state existing`
     const { check } = await start(line, {}, '"decision":"wait"')
     const output = await check()
     expect(output).toMatch(/^1: .*is not listening yet/s)

@@ -3,7 +3,6 @@ import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest, type RequestOptions } from 'node:https'
 import { resolve } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { systemCodeOf } from '../../../base/disk/io-errors.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { endpointOf } from '../../../base/network/address.js'
@@ -75,8 +74,8 @@ async function requireReady(configuration: Configuration, given?: Identity): Pro
   let isListening = false
   for (const probe of probesOf(configuration, given)) {
     const { url, identity } = probe
-    const response = await requestReadiness(probe, configuration).catch((error: unknown) => {
-      const isClosed = systemCodeOf(error) === 'ECONNREFUSED'
+    const response = await requestReadiness(probe, configuration).catch((error: Error) => {
+      const isClosed = isClosedListener(error)
       isListening ||= !isClosed
       const used =
         identity === undefined || isClosed ? '' : ` with the certificate ${identity.cert}`
@@ -95,6 +94,11 @@ async function requireReady(configuration: Configuration, given?: Identity): Pro
     )
   }
   throw new Error([...problems].join('\n'))
+}
+
+/** ENOENT is a Unix socket that does not exist yet. */
+function isClosedListener({ code, syscall }: NodeJS.ErrnoException): boolean {
+  return syscall === 'connect' && (code === 'ECONNREFUSED' || code === 'ENOENT')
 }
 
 /** The ways to reach `/readyz`. Those without TLS come first, since they need no certificate. */
