@@ -128,4 +128,9 @@ export const regressions = [
     seed: 78927696,
     steps: '3 backup users topics programs clocks: start bc, old-disk a, move abcd',
   },
+  {
+    fault: "a segment without its run manifest passes for the continuation of a copy's history",
+    seed: 47000152,
+    steps: '1 backup users: kill a, boot-copy a, mount-late 7',
+  },
 ]

@@ -107,7 +107,8 @@ async function compare(
   a: Contents,
   b: Contents,
 ): Promise<'same' | 'different' | 'unknown'> {
-  if (!areOrdered([...a.positions, ...b.positions])) return 'different'
+  const starts = [...(await readStarts(reader, a, b)), ...(await readStarts(reader, b, a))]
+  if (!areOrdered([...a.positions, ...b.positions, ...starts])) return 'different'
   const stretchAt = ({ stretches }: Contents, index: number) =>
     stretches.find(({ afterIndex, last }) => afterIndex < index && index <= last.index)
   const lastShared = (own: Contents, other: Contents) =>
@@ -124,6 +125,23 @@ async function compare(
     segments.push(segment)
   }
   return agree(segments, probe) ? 'same' : 'different'
+}
+
+/** Where a stretch seems to continue `other` but has lost its run manifest, only its first segment shows what it follows. */
+async function readStarts(
+  reader: ArchiveReader,
+  own: Contents,
+  other: Contents,
+): Promise<Position[]> {
+  const indexesOf = ({ positions }: Contents) => new Set(positions.map(({ index }) => index))
+  const [known, continued] = [indexesOf(own), indexesOf(other)]
+  const starts: Position[] = []
+  for (const { run, afterIndex } of own.stretches) {
+    if (known.has(afterIndex) || !continued.has(afterIndex)) continue
+    const segment = await reader.segmentAt(run, afterIndex + 1)
+    if (segment !== undefined) starts.push(segment.after)
+  }
+  return starts
 }
 
 /** Whether the segments pass through `probe`, with the same entries up to there. */
