@@ -1,4 +1,4 @@
-// test/s3/records.rare.test.ts has the loss of all disks.
+// test/s3/records.test.ts has the loss of all disks.
 import { renameSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { entryPoint } from '../../support/member-process.js'
