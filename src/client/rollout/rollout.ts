@@ -184,8 +184,7 @@ export class Rollout {
           isCached && each.host === host && (each.pid === pid || !isRunning?.(each.pid))
         const wasKilled = !verdict && hasFallback && openAttempts(record, state).some(wasOwn)
         const decision = wasKilled ? 'defer' : decideStart(record, state, host)
-        if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
-        else if (verdict) this.note(stored)
+        if (verdict && decision !== 'retrial') this.note(stored)
         // A turn without an attempt is that of a sibling which is starting with a fallback.
         const attempts = record.candidate?.attempts.length ?? 0
         const isAlone = async () =>
@@ -196,11 +195,13 @@ export class Rollout {
           hasFallback && (decision === 'defer' || (decision === 'join' && !(await isAlone())))
         const defers = awaitsOutcome || decision === 'rejected'
         const follows = !hasFallback || decision !== 'attempt'
-        // If it has exited in its turn, the next instance must wait until it serves again.
-        const isReturning = reading.hosts.includes(host)
+        // If it has exited in its turn or with its fallback, the next instance must wait until it serves again.
+        const isReturning = reading.hosts.includes(host) || decision === 'retrial'
         if (follows && !awaitsOutcome && !isReturning) return { defers, verdict }
         const turn = await this.#begin(stored, reading, { phase: 'start', follows }, signal)
         if (turn === undefined) continue
+        // Any earlier, this would change the record under the turn, and the next reading would find no retrial.
+        if (decision === 'retrial') this.note(stored, { type: 'stranded', host: undefined })
         if (wasKilled) this.#holdTurns(record.candidate?.readyMs ?? 0)
         return { defers, wasKilled, verdict, turn }
       }
