@@ -109,6 +109,14 @@ const seeded = [
     400583,
     '4 ready uncached flaky: set a good, sleep 2, set a good, set a good, database 5, sleep 1, batches 13',
   ],
+  [
+    83935172,
+    '4 ready min-ready slow eager young: batches 35, sleep 1, set x hang, sleep 70, crash last, sleep 35, set a good',
+  ],
+  [83936852, '5 ready slow eager young throwing: crash 1, prepare, sleep 1, migrate'],
+  [83938172, '5 ready slow restricted node throwing: prepare, sleep 35, migrate'],
+  [83936291, '3 ready slow eager young: set ab oom, prepare, sleep 13, retry, sleep 2, upgrade'],
+  [83939925, '4 eager restricted: set ax sick, undo, set ax good, prepare, sleep 13, migrate'],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

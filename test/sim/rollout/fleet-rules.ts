@@ -46,9 +46,13 @@ function failuresBefore(ledger: Ledger, run: Run): Run[] {
       each.startMs > sinceMs &&
       hasFailed(each) &&
       each.pod.version !== brokenVersion &&
+      // That version's need for other values says nothing about these.
+      (!lacksN(each) || lacksN(run)) &&
       !looksBroken(ledger, each),
   )
 }
+
+const lacksN = ({ pod, values }: Run) => pod.version === 3 && values.n === undefined
 
 /** If its fallback was killed before it was ready, `run` sees what it would of a broken version. */
 function looksBroken({ setup }: Ledger, { pod, life, startMs }: Run): boolean {
@@ -81,7 +85,7 @@ function seemsToWork({ runs, setup }: Ledger, { id, startMs }: Run): boolean {
     (each) =>
       each.id === id &&
       each.readyMs + setup.minReadyMs < Math.min(startMs, each.endMs) &&
-      startMs < each.endMs + newsMs,
+      startMs < each.endMs + (each.ending === 'oom' ? leaseMs : newsMs),
   )
 }
 
@@ -111,7 +115,6 @@ function checkAttempt(ledger: Ledger, run: Run): void {
   )
   // Fallbacks that were killed, or are from before a new version, make the stored values worth a try.
   const recent = pod.runs.slice(0, pod.runs.indexOf(run)).slice(-2)
-  const lacksN = ({ values }: Run) => pod.version === 3 && values.n === undefined
   const hasMisled = (each: Run) =>
     each.ending === 'killed' || lacksN(each) || ledger.lacksDatabase(each.startMs, each.endMs)
   if (recent.some(hasMisled)) return
