@@ -117,6 +117,10 @@ const seeded = [
   [83938172, '5 ready slow restricted node throwing: prepare, sleep 35, migrate'],
   [83936291, '3 ready slow eager young: set ab oom, prepare, sleep 13, retry, sleep 2, upgrade'],
   [83939925, '4 eager restricted: set ax sick, undo, set ax good, prepare, sleep 13, migrate'],
+  [
+    83941684,
+    '3 ready min-ready slow brutal throwing: set ax soon, sleep 2, crash 1, sleep 2, set a late, sleep 35, batches 70, botch 70, crash 0',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

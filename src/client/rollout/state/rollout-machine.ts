@@ -350,8 +350,9 @@ function failed(before: RolloutRecord, state: SettingsState, verdict: Verdict): 
       ? { ...record, failure: first, isFailureLate: wasLate }
       : { ...record, failure: state, isFailureLate: isLate }
   const candidate = candidateAt(record, state)
-  if (candidate === undefined || candidate.verdict) return next
-  return { ...next, candidate: { ...candidate, verdict } }
+  // A late failure replaces an early one, which mere readiness would lift.
+  const isNews = !candidate?.verdict || (isLate && candidate.verdict.kind !== 'crashed')
+  return candidate && isNews ? { ...next, candidate: { ...candidate, verdict } } : next
 }
 
 function succeeded(
