@@ -121,6 +121,10 @@ const seeded = [
     83941684,
     '3 ready min-ready slow brutal throwing: set ax soon, sleep 2, crash 1, sleep 2, set a late, sleep 35, batches 70, botch 70, crash 0',
   ],
+  [
+    97580056,
+    '2 ready min-ready slow young: prepare, sleep 20, migrate, sleep 8, set y good, database 13, undo, sleep 35, crash last',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

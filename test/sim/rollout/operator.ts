@@ -99,7 +99,8 @@ export class Operator {
     // If the values failed after they looked ready, only a minute of running disproves that.
     const looksLate = (run: Run): boolean =>
       (!fleet.setup.seesReadiness && hasFailed(run)) ||
-      (run.ending === 'killed' && run.pod.toMs < Infinity)
+      (run.ending === 'killed' &&
+        (run.pod.toMs < Infinity || !ledger.hasFallback(run.pod, run.endMs)))
     if (ledger.runs.some((run) => run.id === ledger.stored.id && looksLate(run)))
       await fleet.settle(provenMs)
     // As documented, an instance that exits leaves its rejection behind for 30 s, not counting outages.
