@@ -125,6 +125,10 @@ const seeded = [
     97580056,
     '2 ready min-ready slow young: prepare, sleep 20, migrate, sleep 8, set y good, database 13, undo, sleep 35, crash last',
   ],
+  [
+    30272894,
+    '3 ready min-ready slow brutal flaky: set b oom, sleep 1, set a good, database 20, sleep 8',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

@@ -14,7 +14,13 @@ import type { Fleet } from './fleet.js'
 import { hasFailed, leaseMs, provenMs, type Run } from './ledger.js'
 import type { User } from './server.js'
 import { badKeys, reportPrefix } from './values.js'
-import { checkBlockedWait, checkUndo, checkWait, type WaitResult } from './wait-rules.js'
+import {
+  checkBlockedWait,
+  checkUndo,
+  checkWait,
+  isRejection,
+  type WaitResult,
+} from './wait-rules.js'
 
 /** Runs the commands of a deploy, and does what they print. */
 export class Operator {
@@ -86,7 +92,7 @@ export class Operator {
       const isTrying = ledger.runs.some(
         ({ id, endMs }) => id === ledger.stored.id && endMs + leaseMs >= result.fromMs,
       )
-      if (isTrying && result.exitCode === 0 && undos === 0) continue
+      if (isTrying && !isRejection(result) && undos === 0) continue
       // Instances that have nothing else keep trying, and may be ready for a while.
       if (fleet.pods.every(({ record }) => ledger.hasFallback(record, clock.nowMs())))
         checkBlockedWait(ledger, result, fleet.version)
