@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import type { Readable } from 'node:stream'
 import { atExit } from './at-exit.js'
 
 const keptOutputLength = 1024 * 1024
@@ -20,7 +21,7 @@ export interface ProcessOptions {
   readonly stdin?: 'pipe'
   /** Gives the process its own group, which is killed with it. Set it for a shell or npm, whose commands outlive them. */
   readonly group?: boolean
-  /** Text on stdout or stderr that signals readiness. */
+  /** Text on stdout or stderr that signals readiness, once its line is complete. */
   readonly readyText: string
   /** Default: 30 s. */
   readonly readyTimeoutMs?: number
@@ -44,6 +45,17 @@ function killGroup({ pid }: ChildProcess): void {
 function killGroupAfterOutput(child: ChildProcess): void {
   const closed = [child.stdout, child.stderr].map((stream) => stream && once(stream, 'close'))
   void Promise.allSettled([once(child, 'exit'), ...closed]).then(() => killGroup(child))
+}
+
+/** Holds back an unfinished line until its newline or the end of the stream, because a program may write it in pieces. */
+function readWholeLines(stream: Readable, take: (lines: string) => void): void {
+  let unfinished = ''
+  stream.setEncoding('utf8').on('data', (chunk: string) => {
+    const end = chunk.lastIndexOf('\n') + 1
+    if (end > 0) take(unfinished + chunk.slice(0, end))
+    unfinished = end > 0 ? chunk.slice(end) : (unfinished + chunk).slice(-keptOutputLength)
+  })
+  stream.once('end', () => take(unfinished))
 }
 
 /**
@@ -73,9 +85,9 @@ export class StartedProcess implements AsyncDisposable {
     this.#sendKill = group ? () => killGroup(child) : () => child.kill('SIGKILL')
     if (group) killGroupAfterOutput(child)
     const cancelAtExit = atExit(this.#sendKill)
-    const keep = (chunk: string) => this.#keepOutput(chunk)
-    child.stdout?.setEncoding('utf8').on('data', keep)
-    child.stderr?.setEncoding('utf8').on('data', keep)
+    for (const stream of [child.stdout, child.stderr]) {
+      if (stream !== null) readWholeLines(stream, (lines) => this.#keepOutput(lines))
+    }
     this.ended = new Promise((resolve) => {
       const settle = (end: ProcessEnd) => {
         this.#end ??= end
@@ -126,7 +138,7 @@ export class StartedProcess implements AsyncDisposable {
     return this.#end === undefined
   }
 
-  /** The last 1 MiB of interleaved stdout and stderr. */
+  /** The last 1 MiB of stdout and stderr, interleaved by whole lines. */
   get output(): string {
     return this.#output
   }
