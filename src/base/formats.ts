@@ -30,6 +30,8 @@ const storedFormats = {
   wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
   /** Earlier releases ignore the file, so it does not raise `min-version`. */
   replicaInventory: { name: 'replica inventory', introducedIn: { 1: '0.2.1' } },
+  /** `partitions/clock-steps.json`. Earlier releases ignore it, and its absence needs no migration. */
+  clockSteps: { name: 'clock steps', introducedIn: { 1: '0.10.0' } },
   /** A key under `__metastore/deletions/`. Earlier releases ignore it, so it does not raise `min-version`. */
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A key under `__metastore/lineages/`. Earlier releases ignore it, and its absence needs no migration. */

@@ -120,6 +120,10 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     '3 remove',
     'passes a removal on to the storage; sets a replica aside for a better copy; a partial copy',
   ],
+  'topics/partitions/records/clock-steps-file.ts': [
+    '1 replaceFile',
+    'its own record, which holds no data',
+  ],
   'topics/partitions/records/record-files.ts': [
     '2 remove, 1 truncate',
     'retention, and bytes after the checkpoint, which the log or the leader still has',

@@ -13,6 +13,8 @@ import type { ReplicaDamage } from './damage.js'
 import { GroupPeers } from './group-peers.js'
 import { PartitionSpace, type PartitionSpaceOptions } from './partition-space.js'
 import { heartbeatGroupId, Presence } from './presence.js'
+import type { ClockSteps } from './records/clock-steps.js'
+import { openClockSteps } from './records/clock-steps-file.js'
 import type { ExportRange } from './records/record-export.js'
 import type { ReadLimits, Retention } from './records/record-store.js'
 import type { Seed } from './recovery/quorumless.js'
@@ -84,12 +86,11 @@ export async function openPartitionGroups(
   const { storage, memberId, random, clock, space: guard } = options
   const space = new PartitionSpace(options)
   const disk = { space: guard, stall: space.stall }
-  if (storage === undefined) return new PartitionGroups(options, new MemoryStorage(), space)
-  return new PartitionGroups(
-    options,
-    await DiskStorage.open({ ...storage, ...disk, memberId, random, clock }),
-    space,
-  )
+  const opened =
+    storage === undefined
+      ? new MemoryStorage()
+      : await DiskStorage.open({ ...storage, ...disk, memberId, random, clock })
+  return new PartitionGroups(options, opened, space, await openClockSteps(options))
 }
 
 /**
@@ -108,16 +109,23 @@ export class PartitionGroups {
   readonly #listeners = new Set<LeaderListener>()
   readonly #conditionListeners = new Set<ConditionListener>()
   readonly #space: PartitionSpace
+  readonly #dates: ClockSteps
   readonly #presence: Presence
   readonly #ticker: Ticker
   readonly #scheduler: ReadyScheduler
   readonly #peers = new GroupPeers((id) => this.#peersOf(id))
   #closing: Promise<void> | undefined
 
-  constructor(options: PartitionGroupsOptions, storage: PartitionStorage, space: PartitionSpace) {
+  constructor(
+    options: PartitionGroupsOptions,
+    storage: PartitionStorage,
+    space: PartitionSpace,
+    dates: ClockSteps,
+  ) {
     const { memberId, random, clock } = options
     this.#options = options
     this.#space = space
+    this.#dates = dates
     space.stall.listen({
       stalled: (error) => this.#retireAll(error),
       resumed: () => this.#resumeAll(),
@@ -349,6 +357,7 @@ export class PartitionGroups {
     await Promise.all([...this.#replicas.values()].map((replica) => replica.stop()))
     this.#replicas.clear()
     await this.#presence.close()
+    await this.#dates.idle
     await this.#storage.close()
   }
 
@@ -407,13 +416,13 @@ export class PartitionGroups {
 
   #startReplica(group: PartitionGroup, stored: StoredReplica, sources?: RebuildSources): Replica {
     const { id, replicas } = group
-    const { memberId, clock, dateMs, random } = this.#options
+    const { memberId, clock, random } = this.#options
     invariant(!this.#replicas.has(id), 'a group has one replica on a member')
     const replica = new Replica({
       groupId: id,
       memberId,
       clock,
-      dateMs,
+      dates: this.#dates,
       random,
       replicas,
       isNew: stored.isNew,

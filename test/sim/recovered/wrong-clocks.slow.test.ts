@@ -197,3 +197,20 @@ test('a new leader keeps records that were appended while every clock was behind
   await cluster.advance(60_000)
   await site.expectRecords()
 })
+
+test('a restarted member keeps records that were appended while its clock was behind', async () => {
+  const site = await ClockSite.boot(0)
+  const { cluster } = site
+  await site.retain(60_000)
+  site.errorMs = -hourMs
+  await site.append('misdated')
+  site.errorMs = 0
+  await site.append('later')
+  await cluster.advance(1000)
+  cluster.kill('a')
+  cluster.machine('a').start(cluster.flagsOf('a'))
+  await cluster.advance(40_000)
+  await site.expectRecords('misdated', 'later')
+  await cluster.advance(40_000)
+  await site.expectRecords()
+})

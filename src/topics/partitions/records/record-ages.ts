@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/time/clock.js'
-import { clockToleranceMs } from '../../../domain/problems/clocks.js'
+import type { ClockSteps } from './clock-steps.js'
 import { headerOf } from './record-batch.js'
 import { type AgeLimit, BatchReader } from './record-store.js'
 import type { Records } from './records.js'
@@ -10,53 +10,39 @@ const samplesPerPeriod = 100
 
 type DatedRecords = Pick<Records, 'firstOffset' | 'endOffset' | 'readInto'>
 
-/** Dates records and decides which have expired, so that a wrong wall clock removes none early. */
+/** Decides which records have expired, so that a wrong wall clock removes none early. */
 export class RecordAges {
   readonly #records: DatedRecords
   readonly #clock: Pick<Clock, 'nowMs'>
-  readonly #dateMs: () => number
+  readonly #dates: ClockSteps
   readonly #startDateMs: number
   readonly #startMs: number
   /** The latest time at startup that the stored records confirm. */
   #confirmedStartMs: number | undefined
-  /** The first offset at which the clock was found set back. It may have been wrong before, or be so now. */
+  /** The first batch that is dated well before its predecessor. It shows a step that this member may have missed. */
   #undatedOffset = Number.POSITIVE_INFINITY
   /** End offsets by monotonic time, oldest first, going back one retention period. */
   readonly #seen: { readonly atMs: number; readonly endOffset: number }[] = []
 
-  constructor(records: DatedRecords, clock: Pick<Clock, 'nowMs'>, dateMs: () => number) {
+  constructor(records: DatedRecords, clock: Pick<Clock, 'nowMs'>, dates: ClockSteps) {
     this.#records = records
     this.#clock = clock
-    this.#dateMs = dateMs
-    this.#startDateMs = dateMs()
+    this.#dates = dates
+    this.#startDateMs = dates.read()
     this.#startMs = clock.nowMs()
-  }
-
-  /** The timestamp for a new batch. It follows a clock that was set back, as the time of a revision does. */
-  timestamp(): number {
-    this.checkClock()
-    return Math.floor(this.#dateMs())
-  }
-
-  /** Call before batches are added. A follower must know which dates to distrust, in case it becomes the leader. */
-  checkClock(): void {
-    if (this.#dateMs() < this.#startDateMs + this.#uptimeMs() - clockToleranceMs)
-      this.#distrustFrom(this.#records.endOffset)
   }
 
   async limit(maxAgeMs: number): Promise<AgeLimit> {
     this.#confirmedStartMs ??= await this.#confirmStart()
-    const nowMs = Math.min(this.#dateMs(), this.#confirmedStartMs + this.#uptimeMs())
+    const nowMs = Math.min(this.#dates.read(), this.#confirmedStartMs + this.#uptimeMs())
     return {
-      keptFromMs: nowMs - maxAgeMs,
+      keptFromMs: this.#dates.datedBefore(nowMs - maxAgeMs),
       expiredOffset: this.#sample(maxAgeMs),
       undatedOffset: this.#undatedOffset,
-      onStepBack: (offset) => this.#distrustFrom(offset),
+      onStepBack: (offset) => {
+        this.#undatedOffset = Math.min(this.#undatedOffset, offset)
+      },
     }
-  }
-
-  #distrustFrom(offset: number): void {
-    this.#undatedOffset = Math.min(this.#undatedOffset, offset)
   }
 
   #uptimeMs(): number {

@@ -13,7 +13,7 @@ import {
   type SoftState,
 } from '../../../consensus/raft/index.js'
 import type { GroupWrite } from '../../../consensus/wal/shared-log.js'
-import type { RecordAges } from '../records/record-ages.js'
+import type { ClockSteps } from '../records/clock-steps.js'
 import type { Records } from '../records/records.js'
 import { type Integrity, lostEntries } from '../recovery/integrity.js'
 import type { PendingAppend, PendingAppends } from './appends.js'
@@ -29,7 +29,7 @@ interface ReplicaHostOptions {
   readonly raft: Raft
   readonly state: ReplicaState
   readonly records: Records
-  readonly ages: Pick<RecordAges, 'checkClock'>
+  readonly dates: Pick<ClockSteps, 'read'>
   readonly store: (write: GroupWrite) => Promise<void>
   readonly appends: PendingAppends
   readonly reader: Pick<ReplicaReader, 'afterApply'>
@@ -118,8 +118,8 @@ export class ReplicaHost implements ReadyHost {
   }
 
   apply(entries: readonly Entry[]): void {
-    const { raft, state, records, ages, appends, reader, leader, checkpointer } = this.#options
-    ages.checkClock()
+    const { raft, state, records, dates, appends, reader, leader, checkpointer } = this.#options
+    dates.read()
     for (const entry of entries) {
       if (entry.kind === 'configuration') {
         raft.applyConfigurationChange(entry)

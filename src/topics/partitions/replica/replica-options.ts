@@ -8,6 +8,7 @@ import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../../cons
 import type { GroupWrite } from '../../../consensus/wal/shared-log.js'
 import type { ReplicaDamage } from '../damage.js'
 import type { PartitionSpace } from '../partition-space.js'
+import type { ClockSteps } from '../records/clock-steps.js'
 import type { AppendOrigin } from '../records/record-batch.js'
 import type { Records } from '../records/records.js'
 import type { RebuildSources } from '../recovery/rebuild-plan.js'
@@ -35,8 +36,7 @@ export interface ReplicaOptions {
   readonly transport: Transport
   readonly isPresent: (member: MemberId) => boolean
   readonly clock: Clock
-  /** Returns the Unix time in milliseconds. */
-  readonly dateMs: () => number
+  readonly dates: ClockSteps
   readonly random: Random
   readonly scheduler: ReadyScheduler
   readonly onLeaderChange: (leaderId: MemberId, term: number) => void

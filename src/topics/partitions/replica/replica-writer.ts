@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/time/clock.js'
 import type { WaitOptions } from '../../../consensus/driver/index.js'
 import type { Raft } from '../../../consensus/raft/index.js'
 import type { PartitionSpace } from '../partition-space.js'
+import type { ClockSteps } from '../records/clock-steps.js'
 import type { RecordAges } from '../records/record-ages.js'
 import {
   type AppendOrigin,
@@ -34,7 +35,8 @@ interface ReplicaWriterOptions {
   readonly checkpointer: Pick<Checkpointer, 'isBehind'>
   readonly space: Pick<PartitionSpace, 'stall' | 'admitAppend'>
   readonly clock: Clock
-  readonly ages: Pick<RecordAges, 'timestamp' | 'limit'>
+  readonly dates: Pick<ClockSteps, 'read'>
+  readonly ages: Pick<RecordAges, 'limit'>
   /** Called when Raft has pending work. */
   readonly onWork: () => void
 }
@@ -82,9 +84,9 @@ export class ReplicaWriter {
 
   /** Returns false if the append has to wait for a flush, or for earlier ones to commit. */
   #submit(append: PendingAppend, records: readonly Uint8Array[], origin: AppendOrigin): boolean {
-    const { groupId, raft, ages, checkpointer, onWork } = this.#options
+    const { groupId, raft, dates, checkpointer, onWork } = this.#options
     if (checkpointer.isBehind && raft.status().role === 'leader') return false
-    const data = encodeRecords(records, origin, ages.timestamp())
+    const data = encodeRecords(records, origin, Math.floor(dates.read()))
     const result = raft.propose([{ data, attachment: append }])
     if (result.outcome === 'too-much-uncommitted') return false
     const error = proposalError(result, groupId, raft)

@@ -45,7 +45,7 @@ export class Replica {
   readonly #appends = new PendingAppends()
 
   constructor(options: ReplicaOptions) {
-    const { groupId, memberId, random, clock, dateMs, transport, scheduler, isPresent } = options
+    const { groupId, memberId, random, clock, dates, transport, scheduler, isPresent } = options
     const { isNew, sources, records, store, space, onLeaderChange, onFailure } = options
     const raft = createRaft(options)
     const state = new ReplicaState(raft, options.checkpoint, options.replicas)
@@ -58,7 +58,7 @@ export class Replica {
     }
     const idleness = new Idleness({ memberId, raft, isPresent, send })
     const campaigns = new Campaigns({ memberId, raft, isPresent, random, greet })
-    const ages = new RecordAges(records, clock, dateMs)
+    const ages = new RecordAges(records, clock, dates)
     const reader = new ReplicaReader(records, clock)
     const leader = new PartitionLeader({ raft, clock, onWork })
     const integrity = new Integrity({
@@ -100,7 +100,7 @@ export class Replica {
       raft,
       state,
       records,
-      ages,
+      dates,
       store,
       appends,
       reader,
@@ -138,6 +138,7 @@ export class Replica {
       checkpointer,
       space,
       clock,
+      dates,
       ages,
       onWork,
     })

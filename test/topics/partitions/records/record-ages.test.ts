@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { ClockSteps } from '../../../../src/topics/partitions/records/clock-steps.js'
 import { RecordAges } from '../../../../src/topics/partitions/records/record-ages.js'
 import { encodeGap } from '../../../../src/topics/partitions/records/record-batch.js'
 import { OldBatchReader } from '../../../../src/topics/partitions/records/record-store.js'
@@ -19,20 +20,31 @@ function partition() {
       while (!reader.isFull && batches[reader.nextOffset]) reader.add(batches[reader.nextOffset])
     },
   }
-  const start = () =>
-    new RecordAges(records, { nowMs: () => at.ms }, () => 50 * yearMs + at.ms + at.errorMs)
-  let ages = start()
+  const clock = { nowMs: () => at.ms, dateMs: () => 50 * yearMs + at.ms + at.errorMs }
+  const writes = []
+  const store = async (periods) => void writes.push(periods)
+  const start = (stored) => {
+    const dates = new ClockSteps({ ...clock, stored, store })
+    return { dates, ages: new RecordAges(records, clock, dates) }
+  }
+  let run = start([])
   return {
     at,
-    restart() {
-      ages = start()
+    writes,
+    async restart() {
+      await run.dates.idle
+      run = start(writes.at(-1) ?? [])
     },
-    timestamp: () => ages.timestamp(),
+    /** Continues on a member that has not seen the clock. */
+    move() {
+      run = start([])
+    },
+    timestamp: () => run.dates.read(),
     append: () =>
-      batches.push({ baseOffset: batches.length, data: encodeGap(1, ages.timestamp()) }),
+      batches.push({ baseOffset: batches.length, data: encodeGap(1, run.dates.read()) }),
     async expiredAfter(hours: number) {
       at.ms += hours * hourMs
-      const reader = new OldBatchReader(records.firstOffset, await ages.limit(10 * hourMs), 0)
+      const reader = new OldBatchReader(records.firstOffset, await run.ages.limit(10 * hourMs), 0)
       await records.readInto(reader)
       records.firstOffset = reader.nextOffset
       return reader.nextOffset
@@ -46,7 +58,7 @@ test.each([false, true])(
     const { at, append, restart, expiredAfter } = partition()
     append()
     at.errorMs = yearMs
-    if (restarts) restart()
+    if (restarts) await restart()
     append()
     expect([await expiredAfter(0), await expiredAfter(9)]).toEqual([0, 0])
     at.errorMs = 0
@@ -63,14 +75,68 @@ test.each([false, true])(
     append()
     at.errorMs = 0
     at.ms += 1000
-    if (restarts) restart()
+    if (restarts) await restart()
     const expired = [await expiredAfter(0.1), await expiredAfter(9.8), await expiredAfter(0.3)]
     expect(expired).toEqual([0, 0, 1])
   },
 )
 
-test('a restart keeps the records that are dated before their predecessor', async () => {
+test('a restart keeps misdated records, although the partition does not show the step', async () => {
   const { at, append, restart, expiredAfter } = partition()
+  at.errorMs = -yearMs
+  append()
+  at.errorMs = 0
+  append()
+  at.ms += 1000
+  const expired = []
+  // No run lasts for the retention period, so only the dates can expire the records.
+  for (const hours of [0, 5, 4.9, 0.2]) {
+    await restart()
+    expired.push(await expiredAfter(hours))
+    append()
+    at.ms += 1000
+  }
+  expect(expired).toEqual([0, 0, 0, 3])
+})
+
+test('a step back delays expiry by no more than its size', async () => {
+  const { at, append, restart, expiredAfter } = partition()
+  at.errorMs = -hourMs
+  append()
+  at.ms += 9 * hourMs
+  append()
+  at.ms += 1000
+  await restart()
+  expect([await expiredAfter(1.9), await expiredAfter(0.2)]).toEqual([0, 1])
+})
+
+test('a clock that is set back at every start does not stop expiry', async () => {
+  const { at, append, restart, expiredAfter } = partition()
+  const expired = []
+  for (let run = 0; run < 5; run++) {
+    at.errorMs = 2 * hourMs
+    await restart()
+    at.errorMs = 0
+    append()
+    expired.push(await expiredAfter(4.5))
+    append()
+  }
+  expect(expired).toEqual([0, 0, 1, 3, 5])
+})
+
+test('jitter is no step, and a drifting clock is stored once per second of drift', async () => {
+  const { at, writes, append, restart } = partition()
+  for (; at.errorMs >= -1000; at.errorMs -= 10) append()
+  await restart()
+  expect(writes).toEqual([])
+  for (; at.errorMs >= -4500; at.errorMs -= 10) append()
+  await restart()
+  // The last write ends the period.
+  expect(writes).toHaveLength(3 + 1)
+})
+
+test('another member keeps the records that are dated before their predecessor', async () => {
+  const { at, append, move, expiredAfter } = partition()
   append()
   at.ms += 5 * hourMs
   at.errorMs = -yearMs
@@ -79,17 +145,17 @@ test('a restart keeps the records that are dated before their predecessor', asyn
   append()
   append()
   at.ms += 1000
-  restart()
+  move()
   const expired = []
   for (const hours of [0, 5.1, 4.8, 0.2]) expired.push(await expiredAfter(hours))
   expect(expired).toEqual([0, 1, 1, 4])
 })
 
-test('timestamps follow a clock that is corrected', () => {
+test('timestamps follow a clock that is corrected', async () => {
   const { at, restart, timestamp } = partition()
   const trueMs = timestamp()
   at.errorMs = 2 * hourMs
-  restart()
+  await restart()
   at.errorMs = 0
   expect(timestamp()).toBe(trueMs)
 })
