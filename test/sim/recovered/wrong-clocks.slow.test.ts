@@ -180,7 +180,9 @@ test('a new leader keeps records that were appended while every clock was behind
   for (const name of site.names)
     cluster.machine(name).start(cluster.flagsOf(name), { dateOffsetMs: () => site.errorMs })
   await cluster.converged()
-  await site.create(3)
+  // With one partition, the other members only follow.
+  site.names = ['a']
+  const [leader] = (await site.create(3)).topic.partitions[0].replicas.map(({ name }) => name)
   await site.retain(60_000)
   // A leader distrusts dates from before its start anyway.
   await cluster.advance(60_000)
@@ -191,7 +193,7 @@ test('a new leader keeps records that were appended while every clock was behind
   site.errorMs = 0
   await cluster.advance(5000)
   await site.append('later')
-  cluster.kill('a')
+  cluster.kill(leader)
   await cluster.advance(40_000)
   await site.expectRecords('misdated', 'later')
   await cluster.advance(60_000)
