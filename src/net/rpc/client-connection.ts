@@ -14,6 +14,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/network/address.js'
+import { isClosedListener } from '../../base/network/closed-listener.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
 import { closedReason, connectTls, describeTlsFailure } from '../tls/index.js'
@@ -439,13 +440,11 @@ function reasonOf(error: Error): string {
 
 /** Of a name's addresses, some may be unroutable, but one that timed out may be the server's. */
 function isRefusal(error: NodeJS.ErrnoException & Partial<AggregateError>): boolean {
-  const { errors, code, syscall } = error
+  const { errors, code } = error
   if (Array.isArray(errors)) {
     return errors.some(isRefusal) && errors.every((each) => each.code !== 'ETIMEDOUT')
   }
-  if (code === 'ECONNRESET' || code === 'EPIPE') return true
-  // ENOENT is a Unix socket that was removed.
-  return syscall === 'connect' && (code === 'ECONNREFUSED' || code === 'ENOENT')
+  return code === 'ECONNRESET' || code === 'EPIPE' || isClosedListener(error)
 }
 
 /** Allocates the prefix for a message of `length` bytes, followed by `extraBytes` of space. */

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { endpointOf } from '../../../base/network/address.js'
+import { isClosedListener } from '../../../base/network/closed-listener.js'
 import {
   type Configuration,
   type ListenUrl,
@@ -94,11 +95,6 @@ async function requireReady(configuration: Configuration, given?: Identity): Pro
     )
   }
   throw new Error([...problems].join('\n'))
-}
-
-/** ENOENT is a Unix socket that does not exist yet. */
-function isClosedListener({ code, syscall }: NodeJS.ErrnoException): boolean {
-  return syscall === 'connect' && (code === 'ECONNREFUSED' || code === 'ENOENT')
 }
 
 /** The ways to reach `/readyz`. Those without TLS come first, since they need no certificate. */
