@@ -57,6 +57,16 @@ export class Incident {
     await expect.poll(() => this.operator.run(line), { ...patience, interval: 500 }).toContain(key)
   }
 
+  /** Stops the cluster once the backup has an unwanted write. Returns a time before that write, for `--to`. */
+  async stopAfterMistake(): Promise<string> {
+    const chosen = new Date()
+    await expect.poll(Date.now).toBeGreaterThan(chosen.getTime())
+    await this.operator.run(`put ${prefix}mistake unwanted`)
+    await this.archived(`${prefix}mistake`)
+    for (const name of names) await this.operator.member(name).stop()
+    return chosen.toISOString()
+  }
+
   async kill(...killed: string[]): Promise<void> {
     await Promise.all(killed.map((name) => this.operator.member(name).kill()))
   }

@@ -1,7 +1,6 @@
 import { cpSync, readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { temporaryFolder } from '../../support/temporary-folder.js'
-import { prefix } from '../bystanders/bystanders.js'
 import { names, patience } from '../bystanders/operator.js'
 import { Incident, runRecover, incidentTimeoutMs as timeout } from './incident.js'
 
@@ -60,14 +59,9 @@ test.for(['recover', '--force-new-cluster'])(
 
 test('the cluster returns to a chosen time', { timeout }, async () => {
   const incident = await Incident.start()
-  const { operator } = incident
-  const chosen = new Date()
-  await expect.poll(Date.now).toBeGreaterThan(chosen.getTime())
-  await operator.run(`put ${prefix}mistake unwanted`)
-  await incident.archived(`${prefix}mistake`)
-  for (const name of names) await operator.member(name).stop()
+  const chosen = await incident.stopAfterMistake()
 
-  await incident.recover('a', '--to', chosen.toISOString())
+  await incident.recover('a', '--to', chosen)
   for (const name of ['b', 'c']) await incident.recover(name)
   await incident.expectRecovered()
 })

@@ -1,6 +1,5 @@
 // 0.8.0 is the only release that recovers without offers and forks.
-import { expect, test } from 'vitest'
-import { prefix } from '../../cluster/bystanders/bystanders.js'
+import { test } from 'vitest'
 import { names } from '../../cluster/bystanders/operator.js'
 import { Incident, incidentTimeoutMs as timeout } from '../../cluster/recover/incident.js'
 import { entryPoint } from '../../support/member-process.js'
@@ -26,16 +25,11 @@ test('finishes a recovery that 0.8.0 prepared from local data', { timeout }, asy
 
 test('finishes a recovery that 0.8.0 prepared with --to', { timeout }, async () => {
   const incident = await Incident.start({}, old)
-  const { operator } = incident
-  const chosen = new Date()
-  await expect.poll(Date.now).toBeGreaterThan(chosen.getTime())
-  await operator.run(`put ${prefix}mistake unwanted`)
-  await incident.archived(`${prefix}mistake`)
-  for (const name of names) await operator.member(name).stop()
-  await incident.prepare('a', '--to', chosen.toISOString())
+  const chosen = await incident.stopAfterMistake()
+  await incident.prepare('a', '--to', chosen)
   for (const name of ['b', 'c']) await incident.prepare(name)
 
-  await Promise.all(names.map((name) => operator.startMember(name)))
+  await Promise.all(names.map((name) => incident.operator.startMember(name)))
   await incident.expectRecovered()
 })
 
