@@ -1,4 +1,5 @@
 import { type ExploreOptions, explore } from '../run/exploration.js'
+import { seedJitter } from '../run/jitter.js'
 import { addUsers } from './access.js'
 import { checkBackup } from './backup-rules.js'
 import { Operator } from './operator.js'
@@ -16,6 +17,7 @@ export function runRecoverySeed(seed: number, options: ExploreOptions = {}) {
 }
 
 async function play(seed: number, scenario: Scenario, note = (_: string) => {}) {
+  using _jitter = seedJitter(seed)
   const site = new Site(scenario, seed, (line) => note(`${(site.nowMs / 1000).toFixed(1)} ${line}`))
   const oracle = new Oracle(site)
   const operator = new Operator(site, oracle)

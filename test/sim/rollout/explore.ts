@@ -1,7 +1,6 @@
-import { SystemRandom } from '../../../src/base/random.js'
 import { seededRandom } from '../../support/seeded-random.js'
-import { patch } from '../check/patch.js'
 import { type ExploreOptions, explore, type Scenario } from '../run/exploration.js'
+import { seedJitter } from '../run/jitter.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { Fleet } from './fleet.js'
 import { checkFleet } from './fleet-rules.js'
@@ -29,20 +28,15 @@ export async function withFleet<T>(
   const clock = new SimulatedClock()
   const random = seededRandom(seed)
   const setup = new Setup(features)
-  // The client's backoff has jitter.
-  const restore = patch(SystemRandom.prototype, 'below', () => random.below)
-  try {
-    const server = await Server.open(clock, random, setup)
-    const fleet = new Fleet(server, setup, (line) =>
-      note(`${(clock.nowMs() / 1000).toFixed(2)} ${line}`),
-    )
-    await fleet.write({ a: 'good', b: 'good', x: 'good' })
-    while (fleet.pods.length < size) fleet.add()
-    await fleet.settle(setup.has('young') ? 5000 : provenMs)
-    return await work(fleet)
-  } finally {
-    restore()
-  }
+  using _jitter = seedJitter(seed)
+  const server = await Server.open(clock, random, setup)
+  const fleet = new Fleet(server, setup, (line) =>
+    note(`${(clock.nowMs() / 1000).toFixed(2)} ${line}`),
+  )
+  await fleet.write({ a: 'good', b: 'good', x: 'good' })
+  while (fleet.pods.length < size) fleet.add()
+  await fleet.settle(setup.has('young') ? 5000 : provenMs)
+  return await work(fleet)
 }
 
 function play(seed: number, scenario: Scenario<Feature>, note?: (line: string) => void) {

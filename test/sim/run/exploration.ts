@@ -1,8 +1,5 @@
 // What the explorers share. A scenario is text that can be edited and replayed: `SIZE FEATURE...: STEP, ...`.
 
-import { systemRandom } from '../../../src/base/random.js'
-import { seededRandom } from '../../support/seeded-random.js'
-
 export interface Scenario<Feature extends string = string> {
   readonly size: number
   readonly features: readonly Feature[]
@@ -48,28 +45,17 @@ export async function explore<S extends Scenario>(
   scenario: S,
   options: ExploreOptions,
 ): Promise<{ failure?: string; kinds: string[] }> {
-  const violations = await seeded(seed, () => play(seed, scenario, options.note))
+  const violations = await play(seed, scenario, options.note)
   const lines = [formatScenario(scenario)]
   for (const [kind, detail] of violations) {
     lines.push(`  ${kind}: ${detail.replaceAll('\n', ' ')}`)
     if (!options.shrink) continue
-    const fails = async (fewer: S) => (await seeded(seed, () => play(seed, fewer))).has(kind)
+    const fails = async (fewer: S) => (await play(seed, fewer)).has(kind)
     const least = await shrink(scenario, fails)
     lines.push(`    shrunk: --seed ${seed} --steps '${formatScenario(least)}'`)
   }
   const kinds = [...violations.keys()]
   return { kinds, failure: kinds.length > 0 ? lines.join('\n') : undefined }
-}
-
-/** The client takes the jitter of its retries from the system, which would make a seed's runs differ. */
-async function seeded<T>(seed: number, run: () => Promise<T>): Promise<T> {
-  const [{ below }, random] = [systemRandom, seededRandom(seed)]
-  systemRandom.below = (bound) => random.below(bound)
-  try {
-    return await run()
-  } finally {
-    systemRandom.below = below
-  }
 }
 
 export function formatScenario({ size, features, steps }: Scenario): string {
