@@ -51,5 +51,5 @@ test('a step that cannot be stored is logged, and still applies', async () => {
   steps.read()
   await steps.idle
   expect(warnings).toEqual([expect.stringContaining('may expire early')])
-  expect(steps.datedBefore(startMs)).toBe(startMs - 10_000)
+  expect(steps.datedBefore(startMs)).toBe(startMs - 9000)
 })

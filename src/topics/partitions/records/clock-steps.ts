@@ -20,26 +20,28 @@ export interface ClockStepsOptions {
   readonly store: (periods: readonly UncertainPeriod[]) => Promise<void>
 }
 
-/** A follower notices a step only after the leader has dated records by it. */
-const noticeMs = 60_000
+/** A follower's clock can step later than the leader's. */
+const marginMs = 60_000
 const maxPeriods = 16
 
 /** Remembers, across restarts, when a member's clock was set back. It may have been wrong before the step, or after it. */
 export class ClockSteps {
   readonly #options: ClockStepsOptions
-  readonly #earlier: readonly UncertainPeriod[]
   readonly #writes = new Mutex()
-  #current: UncertainPeriod | undefined
-  /** The date's greatest lead over the monotonic clock. */
+  readonly #startedAtMs: number
+  #readAtMs: number
+  /** The date's lead over the monotonic clock since the last step. */
+  #offsetMs: number
   #maxOffsetMs: number
+  #current: UncertainPeriod | undefined
 
   constructor(options: ClockStepsOptions) {
-    const { nowMs, dateMs, stored } = options
-    const startMs = dateMs()
     this.#options = options
-    this.#maxOffsetMs = startMs - nowMs()
-    this.#earlier = stored.map((period) => ({ ...period, untilMs: period.untilMs ?? startMs }))
-    if (stored.some(({ untilMs }) => untilMs === undefined)) this.#store()
+    this.#startedAtMs = this.#readAtMs = options.nowMs()
+    this.#offsetMs = this.#maxOffsetMs = options.dateMs() - this.#startedAtMs
+    const hasEnded = ({ untilMs }: UncertainPeriod, at: number) =>
+      untilMs !== options.stored[at]?.untilMs
+    if (this.#periods().some(hasEnded)) this.#store()
   }
 
   /** Resolves once every step so far is stored. */
@@ -50,22 +52,13 @@ export class ClockSteps {
   /** Returns the date, and notes a step. Call it whenever records are added, also on a follower, which may become the leader. */
   read(): number {
     const dateMs = this.#options.dateMs()
-    const offsetMs = dateMs - this.#options.nowMs()
-    this.#maxOffsetMs = Math.max(this.#maxOffsetMs, offsetMs)
-    const behindMs = this.#maxOffsetMs - offsetMs
-    const known = this.#current ?? { fromMs: Number.POSITIVE_INFINITY, behindMs: clockToleranceMs }
-    if (behindMs > known.behindMs) {
-      this.#current = {
-        fromMs: Math.min(known.fromMs, dateMs - noticeMs),
-        // The margin keeps a drifting clock from causing a write at every append.
-        behindMs: behindMs + clockToleranceMs,
-      }
-      this.#store()
-    }
+    const nowMs = this.#options.nowMs()
+    if (Math.abs(dateMs - nowMs - this.#offsetMs) > clockToleranceMs) this.#step(dateMs - nowMs)
+    this.#readAtMs = nowMs
     return dateMs
   }
 
-  /** Returns the date before which records are older than `timeMs`, even if every step was wrong. */
+  /** Returns the date before which records are older than `timeMs`, even if the steps were wrong. */
   datedBefore(timeMs: number): number {
     const dates = this.#periods()
       .filter(({ untilMs = timeMs }) => untilMs >= timeMs)
@@ -73,8 +66,32 @@ export class ClockSteps {
     return Math.min(timeMs, ...dates)
   }
 
+  #step(offsetMs: number): void {
+    this.#offsetMs = offsetMs
+    this.#maxOffsetMs = Math.max(this.#maxOffsetMs, offsetMs)
+    const behindMs = this.#maxOffsetMs - offsetMs
+    if (behindMs > clockToleranceMs) {
+      // The step may have come right after the previous reading.
+      const fromMs = this.#readAtMs + offsetMs - marginMs
+      const known = this.#current ?? { fromMs, behindMs }
+      this.#current = {
+        fromMs: Math.min(known.fromMs, fromMs),
+        behindMs: Math.max(known.behindMs, behindMs),
+      }
+    }
+    if (this.#periods().length > 0) this.#store()
+  }
+
+  /** Earlier periods end by this run's start. Each step dates that again, because the clock may have been wrong then too. */
   #periods(): UncertainPeriod[] {
-    return this.#earlier.concat(this.#current ?? []).slice(-maxPeriods)
+    const startMs = this.#startedAtMs + this.#offsetMs
+    const earlier = this.#options.stored.map(
+      ({ untilMs = startMs, ...rest }): UncertainPeriod => ({
+        ...rest,
+        untilMs: Math.min(untilMs, startMs),
+      }),
+    )
+    return earlier.concat(this.#current ?? []).slice(-maxPeriods)
   }
 
   #store(): void {

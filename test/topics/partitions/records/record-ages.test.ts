@@ -3,6 +3,7 @@ import { ClockSteps } from '../../../../src/topics/partitions/records/clock-step
 import { RecordAges } from '../../../../src/topics/partitions/records/record-ages.js'
 import { encodeGap } from '../../../../src/topics/partitions/records/record-batch.js'
 import { OldBatchReader } from '../../../../src/topics/partitions/records/record-store.js'
+import { seededRandom } from '../../../support/seeded-random.js'
 
 const hourMs = 3_600_000
 const yearMs = 8760 * hourMs
@@ -42,6 +43,12 @@ function partition() {
     timestamp: () => run.dates.read(),
     append: () =>
       batches.push({ baseOffset: batches.length, data: encodeGap(1, run.dates.read()) }),
+    /** Applies a batch that the leader has dated. */
+    follow(dateMs: number) {
+      run.dates.read()
+      batches.push({ baseOffset: batches.length, data: encodeGap(1, dateMs) })
+    },
+    dateMs: clock.dateMs,
     async expiredAfter(hours: number) {
       at.ms += hours * hourMs
       const reader = new OldBatchReader(records.firstOffset, await run.ages.limit(10 * hourMs), 0)
@@ -99,6 +106,32 @@ test('a restart keeps misdated records, although the partition does not show the
   expect(expired).toEqual([0, 0, 0, 3])
 })
 
+test('a follower that notices the step late keeps the misdated records', async () => {
+  const { at, append, follow, dateMs, expiredAfter } = partition()
+  at.ms += 30 * hourMs
+  at.errorMs = -24 * hourMs
+  const misdatedMs = dateMs()
+  at.ms += hourMs
+  follow(misdatedMs)
+  at.errorMs = 0
+  append()
+  const expired = [await expiredAfter(0), await expiredAfter(8.9), await expiredAfter(0.2)]
+  expect(expired).toEqual([0, 0, 1])
+})
+
+test('a restart while the clock is still behind keeps the misdated records', async () => {
+  const { at, append, restart, expiredAfter } = partition()
+  at.errorMs = -24 * hourMs
+  append()
+  await restart()
+  at.errorMs = 0
+  append()
+  at.ms += 1000
+  await restart()
+  const expired = [await expiredAfter(0), await expiredAfter(9.9), await expiredAfter(0.2)]
+  expect(expired).toEqual([0, 0, 2])
+})
+
 test('a step back delays expiry by no more than its size', async () => {
   const { at, append, restart, expiredAfter } = partition()
   at.errorMs = -hourMs
@@ -110,19 +143,25 @@ test('a step back delays expiry by no more than its size', async () => {
   expect([await expiredAfter(1.9), await expiredAfter(0.2)]).toEqual([0, 1])
 })
 
-test('a clock that is set back at every start does not stop expiry', async () => {
-  const { at, append, restart, expiredAfter } = partition()
-  const expired = []
-  for (let run = 0; run < 5; run++) {
-    at.errorMs = 2 * hourMs
-    await restart()
-    at.errorMs = 0
-    append()
-    expired.push(await expiredAfter(4.5))
-    append()
-  }
-  expect(expired).toEqual([0, 0, 1, 3, 5])
-})
+test.for([
+  { aheadMs: 2 * hourMs, expected: [0, 0, 1, 3, 5] },
+  { aheadMs: yearMs, expected: [0, 0, 0, 1, 3] },
+])(
+  'a clock that is $aheadMs ms ahead at every start does not stop expiry',
+  async ({ aheadMs, expected }) => {
+    const { at, append, restart, expiredAfter } = partition()
+    const expired = []
+    for (let run = 0; run < 5; run++) {
+      at.errorMs = aheadMs
+      await restart()
+      at.errorMs = 0
+      append()
+      expired.push(await expiredAfter(4.5))
+      append()
+    }
+    expect(expired).toEqual(expected)
+  },
+)
 
 test('jitter is no step, and a drifting clock is stored once per second of drift', async () => {
   const { at, writes, append, restart } = partition()
@@ -158,4 +197,31 @@ test('timestamps follow a clock that is corrected', async () => {
   await restart()
   at.errorMs = 0
   expect(timestamp()).toBe(trueMs)
+})
+
+test('if each start has the right time, steps back neither expire a record early nor stop expiry', async () => {
+  for (let seed = 1; seed <= 500; seed++) {
+    const random = seededRandom(seed)
+    const { at, append, restart, expiredAfter } = partition()
+    const appendedMs = []
+    const steps = [
+      () => {
+        appendedMs.push(at.ms)
+        append()
+      },
+      () => (at.errorMs = -[0, hourMs, 24 * hourMs, yearMs][random.below(4)]),
+      () => {
+        at.errorMs = 0
+        return restart()
+      },
+    ]
+    for (let step = 0; step < 30; step++) {
+      await steps[random.below(steps.length)]()
+      const expired = await expiredAfter([0.001, 1, 4][random.below(3)])
+      const ageMs = at.ms - (appendedMs[expired - 1] ?? Number.NEGATIVE_INFINITY)
+      expect(ageMs, `seed ${seed}`).toBeGreaterThanOrEqual(10 * hourMs)
+    }
+    await expiredAfter(0.1)
+    expect(await expiredAfter(10), `seed ${seed}`).toBe(appendedMs.length)
+  }
 })
