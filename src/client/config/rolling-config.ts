@@ -258,7 +258,7 @@ export class RollingConfig<Values extends Offer, Value> {
     const [applied, wanted] = [this.#applied, this.#wanted]
     if (applied === undefined || wanted === undefined) return
     // The other instances wait for the outcome of a trial, so a rollout does not cut it short.
-    if (this.#trial && !this.#queued && !rolling.mayInterrupt(wanted)) return
+    if (this.#trial && !this.#queued && !rolling.interrupt(wanted)) return
     if (isSame(applied, wanted)) {
       this.#leaveQueue()
       this.#applied = wanted

@@ -24,7 +24,7 @@ export interface RollingOptions<Values>
   readonly patienceMs: number
   /** Stops the program, and starts it with these values. Without any, the instance exits. */
   replace(next: Values | undefined): void
-  /** {@link Rolling.mayInterrupt} may have changed. */
+  /** {@link Rolling.interrupt} may now have an effect. */
   onStalled(): void
   /** The program has exited or become unhealthy after it was ready, or is healthy again. */
   onHealth(healthy: PrefixSnapshot | undefined): void
@@ -142,11 +142,22 @@ export class Rolling<Values extends object> {
     this.#waiter.reconsider(wanted)
   }
 
-  /** Whether a start that an outage has stalled should yield to this change, which may end it. */
-  mayInterrupt(wanted: Values): boolean {
-    const { values, left, isStalled, checkup } = this.#run
-    const isNew = !this.#isSame(wanted, values) && !this.#isSame(wanted, left)
-    return isNew && (isStalled === true || checkup?.isStalled === true)
+  /**
+   * Interrupts a start that an outage has stalled, for a further change that may end the outage.
+   * Returns whether to call {@link take} now, which gives up the turn.
+   */
+  interrupt(wanted: Values): boolean {
+    const run = this.#run
+    const { values, left, isStalled, checkup } = run
+    if (this.#isSame(wanted, values) || this.#isSame(wanted, left)) return false
+    if (!checkup?.isStalled) return isStalled === true
+    const { turn } = this.#notes
+    if (!turn?.isFirst || !this.#mayRetreat(run)) return true
+    // These values may hang while a witness has a fault of its own, so the last good ones may serve.
+    this.#options.report('abandoning this start: a further change is waiting')
+    this.#notes.withdraw(values, turn)
+    this.#options.replace(this.#returnTo(this.#leave(run) as Values, run))
+    return false
   }
 
   started(): void {
@@ -284,10 +295,7 @@ export class Rolling<Values extends object> {
       probe: probe && ((signal) => probe(run.values, signal)),
       source: () => sourceOf(run.values),
       isUnproven: () => this.#isUnproven(run.values),
-      mayRetreat: () =>
-        (run.isTrial || run.readyAfterMs !== undefined) &&
-        this.#isSuspect(run) &&
-        this.#otherThan(run.values).length > 0,
+      mayRetreat: () => this.#mayRetreat(run),
       onLapse: (error) => {
         report(`the program is unhealthy: ${describeFailure(error)}`)
         onHealth(undefined)
@@ -318,6 +326,14 @@ export class Rolling<Values extends object> {
 
   #isUnproven(values: Values): boolean {
     return !this.#fallbacks.isGood(values) && this.#otherThan(values).length > 0
+  }
+
+  #mayRetreat(run: Run<Values>): boolean {
+    return (
+      (run.isTrial || run.readyAfterMs !== undefined) &&
+      this.#isSuspect(run) &&
+      this.#otherThan(run.values).length > 0
+    )
   }
 
   /** A start that fails with the proven values is no news about them. */

@@ -65,6 +65,8 @@ export interface RolloutOptions extends FleetOptions {
 /** The permission to try a change. Its methods work in the background, after the earlier notes. */
 export interface Turn {
   readonly attempt: Attempt
+  /** Whether it tries the change alone, instead of following another instance. */
+  readonly isFirst: boolean
   /** Aborts once its lease is no longer renewed. */
   readonly ended: CancelSignal
   /** Call once a program is ready again. */
@@ -464,6 +466,7 @@ export class Rollout {
     }
     return {
       attempt,
+      isFirst: !follows,
       ended: session.ended,
       end: () => {
         if (kept) this.#afterNotes(() => this.#letOthersFollow(change, kept))

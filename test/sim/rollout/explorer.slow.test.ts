@@ -66,6 +66,10 @@ const scenarios = [
   '2 ready slow creeping: set a sick, sleep 120, term 0, sleep 5, crash 0',
   '2 ready slow creeping: set a sick, sleep 1, term 1, sleep 3, crash 1',
   '4 uncached young: set x good, sleep 25, outage 70, sleep 5, batches 2',
+  '2 ready: set a hang, ail 1 70, sleep 3, set x good',
+  '3 ready: set a hang, ail 2 70, sleep 3, set a good',
+  '3 ready: set a hang, ail 1 70, sleep 35, set x crash',
+  '8 ready node: set a good, sleep 2, database 150, sleep 40, set x good, sleep 150',
 ]
 
 /** These need the timing of their seed. */
@@ -128,6 +132,10 @@ const seeded = [
   [
     30272894,
     '3 ready min-ready slow brutal flaky: set b oom, sleep 1, set a good, database 20, sleep 8',
+  ],
+  [
+    83947067,
+    '3 ready min-ready uncached etcd flaky creeping node: set a hang, ail 2 20, sleep 3, set ax soon',
   ],
 ] as const
 

@@ -162,7 +162,7 @@ export class Supervisor {
     // A restart that is under way picks up the change.
     if (program === undefined || this.#terminated !== undefined) return
     // The other instances wait for the outcome of a trial, so a rollout does not cut it short.
-    if (rolling && this.#trial && !this.#queued && !rolling.mayInterrupt(this.#wanted)) return
+    if (rolling && this.#trial && !this.#queued && !rolling.interrupt(this.#wanted)) return
     const names = changedNames(this.#applied, this.#wanted).join(', ')
     if (names === '') {
       this.#leaveQueue()
