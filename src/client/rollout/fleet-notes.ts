@@ -20,26 +20,21 @@ export interface Failure {
 export class FleetNotes<Values> {
   readonly #options: NotesOptions<Values>
   turn: Turn | undefined
-  /** The record says that the last good values fail on this host. */
-  #isStranded = false
+  /** The values that this host's next start would try, because its last good ones have failed. */
+  #stranded: Values | undefined
   #lapses = 0
 
   constructor(options: NotesOptions<Values>) {
     this.#options = options
   }
 
-  /**
-   * Ends the turn.
-   * @param skipped the stored values, if this host still runs without them
-   */
-  ready(
-    values: Values,
-    how: Omit<Extract<RolloutEvent, { type: 'ready' }>, 'type'>,
-    skipped: Values | undefined,
-  ): void {
+  /** Ends the turn. */
+  ready(values: Values, how: Omit<Extract<RolloutEvent, { type: 'ready' }>, 'type'>): void {
     this.#note(values, { type: 'ready', ...how })
-    if (this.#isStranded && skipped) this.#note(skipped, { type: 'stranded', host: undefined })
-    this.#isStranded = false
+    if (this.#stranded && how.isFallback) {
+      this.#note(this.#stranded, { type: 'stranded', host: undefined })
+      this.#stranded = undefined
+    }
     this.#endTurn()
   }
 
@@ -54,7 +49,7 @@ export class FleetNotes<Values> {
   /** The last good values have failed, so this host's next start should try the skipped ones first. */
   stranded(skipped: Values): void {
     this.#note(skipped, { type: 'stranded', host: this.#options.identity.host })
-    this.#isStranded = true
+    this.#stranded = skipped
   }
 
   /** Records an unfinished attempt with values that have been ready. */

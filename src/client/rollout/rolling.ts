@@ -193,7 +193,7 @@ export class Rolling<Values extends object> {
     run.readyAfterMs ??= checkup?.ageMs ?? 0
     if (checkup?.passedAfterMs !== undefined) this.#startTimes.set(values, checkup.passedAfterMs)
     const { readyAfterMs: afterMs, isRetrial } = run
-    this.#notes.ready(values, { afterMs, isRetrial, isFallback }, this.#skipped?.values)
+    this.#notes.ready(values, { afterMs, isRetrial, isFallback })
     this.#fallbacks.add(values, run.spare)
     checkup?.ready()
     this.#fallbacks.writeCache()

@@ -137,6 +137,11 @@ const seeded = [
     83947067,
     '3 ready min-ready uncached etcd flaky creeping node: set a hang, ail 2 20, sleep 3, set ax soon',
   ],
+  [120001137, '16 ready eager flaky: set y soon, sleep 3, batches 20, sleep 1, crash last'],
+  [
+    120005150,
+    '1 slow eager restricted: prepare, sleep 2, set b oom, sleep 35, crash 2, batches 13',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {
