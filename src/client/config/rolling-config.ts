@@ -158,8 +158,13 @@ export class RollingConfig<Values extends Offer, Value> {
   async #choose(live: LivePrefixes): Promise<Values> {
     const crash = await this.#note?.take()
     const isMeant = (each: PrefixSnapshot): boolean => isSameState(stateOf(each), crash?.state)
-    const snapshot = [live.snapshot, ...live.kept].find(isMeant)
-    if (crash && snapshot) this.#member.passOn(snapshot, crash)
+    if (crash) {
+      // A fallback from the cluster's history is not cached until it is ready.
+      const snapshot =
+        [live.snapshot, ...live.kept].find(isMeant) ??
+        (await this.#member.standIns(this.#closed)).find(isMeant)
+      if (snapshot) this.#member.passOn(snapshot, crash)
+    }
     let offered = this.#offered as Values
     const [newest, earlier] = live.kept
     if (crash?.verdict && newest && earlier && isMeant(newest)) {

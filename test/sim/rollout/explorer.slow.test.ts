@@ -142,6 +142,7 @@ const seeded = [
     120005150,
     '1 slow eager restricted: prepare, sleep 2, set b oom, sleep 35, crash 2, batches 13',
   ],
+  [120002815, '3 creeping node: cut 0 3, set y good, sleep 3, prepare, sleep 5, migrate'],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {
