@@ -36,7 +36,7 @@ import {
   SingleStreamWatch,
   type StoreCalls,
 } from '../concurrency/index.js'
-import { findChangeRevision } from '../config/change-revision.js'
+import { changeRevisionOf, findChangeRevision } from '../config/change-revision.js'
 import {
   folderOf,
   hasSameContents,
@@ -195,11 +195,11 @@ export class FleetKeys {
   }
 
   /** Whether one of the oldest reports is from an instance of the fleet that served before this change. */
-  async isServing({ marks }: SettingsState, signal: CancelSignal): Promise<boolean> {
+  async isServing(change: PrefixSnapshot, signal: CancelSignal): Promise<boolean> {
     const { calls, under, prefixes } = this.#options
     const oldest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND, limit: maxListed }
     const { kvs } = await calls.range({ ...rangeOf(folderOf(under)), ...oldest }, { signal })
-    const changedAt = Math.max(...marks.map(({ modRevision }) => modRevision))
+    const changedAt = changeRevisionOf(change)
     return kvs.some(({ value, lease, createRevision }) => {
       const parsed = parseReport(value.toString())
       const report = 'report' in parsed && lease !== 0n ? parsed.report : undefined

@@ -192,7 +192,7 @@ export class Rollout {
         const isAlone = async () =>
           traffic.queued === 0 &&
           traffic.turns <= attempts &&
-          !(await this.#keys.isServing(state, signal))
+          !(await this.#keys.isServing(stored, signal))
         const awaitsOutcome =
           hasFallback && (decision === 'defer' || (decision === 'join' && !(await isAlone())))
         const defers = awaitsOutcome || decision === 'rejected'

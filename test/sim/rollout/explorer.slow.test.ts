@@ -143,6 +143,10 @@ const seeded = [
     '1 slow eager restricted: prepare, sleep 2, set b oom, sleep 35, crash 2, batches 13',
   ],
   [120002815, '3 creeping node: cut 0 3, set y good, sleep 3, prepare, sleep 5, migrate'],
+  [
+    120000713,
+    '3 ready eager brutal restricted etcd flaky node: batches 35, set x crash, sleep 13, scale 8, sleep 5, unset',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {
