@@ -147,6 +147,10 @@ const seeded = [
     120000713,
     '3 ready eager brutal restricted etcd flaky node: batches 35, set x crash, sleep 13, scale 8, sleep 5, unset',
   ],
+  [
+    120005811,
+    '1 ready slow eager restricted creeping node throwing: replace 0, prepare, sleep 70, migrate, sleep 5, set y hang, sleep 2, undo',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

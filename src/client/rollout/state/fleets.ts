@@ -65,10 +65,13 @@ export function judgeMember(
     (isUntried || writtenAt <= liftedAt) &&
     (rejected?.cause ?? rejected?.revision ?? 0) <= candidate.state.revision
   if (state === 'rejecting' && isLifted) return 'behind'
-  if (state !== 'current' || (running?.revision ?? 0) >= candidate.state.revision) return state
+  // An instance that has exited cannot report that the settings have changed since its rejection.
+  const seen = state === 'current' ? running : rejected
+  const isComparable = state === 'current' || (state === 'rejecting' && exited)
+  if (!isComparable || (seen?.revision ?? 0) >= candidate.state.revision) return state
   // The candidate reveals a change that the reader cannot see.
   const lacksChange = prefixes.some(
-    (prefix, at) => unreadable.includes(prefix) && differsAt(candidate.state, running, at),
+    (prefix, at) => unreadable.includes(prefix) && differsAt(candidate.state, seen, at),
   )
   return lacksChange ? 'behind' : state
 }
