@@ -82,7 +82,7 @@ export class ClockSteps {
     if (this.#periods().length > 0) this.#store()
   }
 
-  /** Earlier periods end by this run's start. Each step dates that again, because the clock may have been wrong then too. */
+  /** Earlier periods end by this run's start. Its date follows each later step, because the clock may have been wrong at the start too. */
   #periods(): UncertainPeriod[] {
     const startMs = this.#startedAtMs + this.#offsetMs
     const earlier = this.#options.stored.map(
