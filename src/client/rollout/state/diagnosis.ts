@@ -117,10 +117,10 @@ async function recordedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
   const record = rejectingRecord(inquiry)
   if (record === undefined) return undefined
   const failed = firstFailureOf(record) ?? rejection
-  const isLate = record.candidate?.verdict?.kind === 'crashed'
+  const isLate = record.candidate?.verdict?.kind === 'crashed' || isFirstFailureLate(record)
   const serving = siblings.filter(({ state }) => state !== 'rejecting').map(reportOf)
   // Only a minute of running clears a state of a late crash. Instances that serve may have yet to exit.
-  const proven = (isLate || isFirstFailureLate(record)) && (record.good ?? record.worked.at(-1))
+  const proven = isLate && (record.good ?? record.worked.at(-1))
   const cleared = proven ? [proven] : [ranWellOf(record) ?? [], runningStates(serving)].flat()
   const good = newestBefore(failed, cleared)
   if (good === undefined) return undefined
