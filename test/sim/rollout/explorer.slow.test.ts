@@ -151,6 +151,12 @@ const seeded = [
     120005811,
     '1 ready slow eager restricted creeping node throwing: replace 0, prepare, sleep 70, migrate, sleep 5, set y hang, sleep 2, undo',
   ],
+  [120002512, '1 slow uncached flaky node throwing: set b crash, batches 13, guard, set x good'],
+  [120003924, '1 ready: set a good, sleep 2, crash 0, sleep 35, finish 1, sleep 20, crash 1'],
+  [
+    130000310,
+    '3 ready uncached young throwing: wait, sleep 20, prepare, scale 4, set a late, upgrade, crash 2',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {

@@ -100,9 +100,10 @@ function checkAttempt(ledger: Ledger, run: Run): void {
   const { pod, startMs, behaviour } = run
   const failures = failuresBefore(ledger, run)
   const isEarly = behaviour === 'hang' || (behaviour === 'crash' && ledger.setup.seesReadiness)
-  // In an outage, a late exit comes before readiness, so a start that is ready lifts its rejection.
+  // A start that is ready lifts the rejection by an exit before readiness, as any exit in an outage is.
   const isLifted = (exit: Run) =>
-    ledger.lacksDatabase(exit.startMs, exit.endMs) && isOvertaken(ledger, exit, startMs)
+    (exit.readyMs === Infinity || ledger.lacksDatabase(exit.startMs, exit.endMs)) &&
+    isOvertaken(ledger, exit, startMs)
   const knownExit = failures.find(
     (each) =>
       each.ending === 'exited' &&

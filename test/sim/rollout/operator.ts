@@ -106,7 +106,9 @@ export class Operator {
     const looksLate = (run: Run): boolean =>
       (!fleet.setup.seesReadiness && hasFailed(run)) ||
       (run.ending === 'killed' &&
-        (run.pod.toMs < Infinity || !ledger.hasFallback(run.pod, run.endMs)))
+        (run.readyMs < Infinity ||
+          run.pod.toMs < Infinity ||
+          !ledger.hasFallback(run.pod, run.endMs)))
     if (ledger.runs.some((run) => run.id === ledger.stored.id && looksLate(run)))
       await fleet.settle(provenMs)
     // As documented, an instance that exits leaves its rejection behind for 30 s, not counting outages.
