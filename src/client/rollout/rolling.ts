@@ -38,6 +38,8 @@ interface Run<Values> {
   readonly isRetrial: boolean
   /** The values from which it has returned to a fallback. */
   readonly left?: Values
+  /** The unproven fallbacks that have just failed to start, and why. If this one starts, they are at fault. */
+  unfit?: Map<Values, string> | undefined
   /** The fallback whose failure has led to this trial. That may have been an accident. */
   readonly spare?: Values
   /** Set once the program has started. */
@@ -193,6 +195,10 @@ export class Rolling<Values extends object> {
     run.readyAfterMs ??= checkup?.ageMs ?? 0
     if (checkup?.passedAfterMs !== undefined) this.#startTimes.set(values, checkup.passedAfterMs)
     const { readyAfterMs: afterMs, isRetrial } = run
+    // They have been ready before, so it takes a healthy minute to clear them.
+    for (const [each, reason] of run.unfit ?? [])
+      this.#notes.failed(each, { reason, wasReady: true })
+    run.unfit?.clear()
     this.#notes.ready(values, { afterMs, isRetrial, isFallback })
     this.#fallbacks.add(values, run.spare)
     checkup?.ready()
@@ -226,7 +232,10 @@ export class Rolling<Values extends object> {
     const fallback = this.#leave(run)
     if (run.isTrial || (hasCrashed && (fallback || this.#fallbacks.hasLost)))
       this.#reject(run, reason, fallback)
-    else report(`the last good environment fails too: ${reason}`)
+    else {
+      report(`the last good environment fails too: ${reason}`)
+      if (this.#isSuspect(run)) run.unfit = new Map(run.unfit).set(run.values, reason)
+    }
     this.#retreat?.fail()
     const skipped = this.#skipped
     // The supervisor may not allow the time for a second start.
@@ -367,7 +376,7 @@ export class Rolling<Values extends object> {
       `returning to the last good environment, of revision ${changeRevisionOf(sourceOf(values))}`,
     )
     const left = from.left ?? from.values
-    return this.#replaceRun({ values, left, isTrial: false, isRetrial: false })
+    return this.#replaceRun({ values, left, unfit: from.unfit, isTrial: false, isRetrial: false })
   }
 
   #beginRetreat(run: Run<Values>, reason: string, hasBeenReady: boolean): Values {

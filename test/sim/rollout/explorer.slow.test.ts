@@ -152,6 +152,10 @@ const seeded = [
     '1 ready slow eager restricted creeping node throwing: replace 0, prepare, sleep 70, migrate, sleep 5, set y hang, sleep 2, undo',
   ],
   [120002512, '1 slow uncached flaky node throwing: set b crash, batches 13, guard, set x good'],
+  [
+    120002512,
+    '1 slow uncached flaky node throwing: set b crash, batches 13, sleep 2, sleep 3, set ax oom, guard, set x good',
+  ],
   [120003924, '1 ready: set a good, sleep 2, crash 0, sleep 35, finish 1, sleep 20, crash 1'],
   [
     130000310,
