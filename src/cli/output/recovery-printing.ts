@@ -1,5 +1,6 @@
 import type { Offer, Position } from '../../archive/format/index.js'
 import { isAt } from '../../base/network/peer-address.js'
+import { advise } from '../../domain/remedies/advise.js'
 import {
   hasUnusedRestore,
   type PeerFacts,
@@ -146,4 +147,20 @@ export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: Recove
 
 export function listLines(heading: string, items: readonly string[]): string[] {
   return items.length === 0 ? [] : [heading, ...items.map((item) => `  ${item}`)]
+}
+
+/** The signs that a plan follows from a mistake, for standard error. */
+export function planWarnings(
+  facts: RecoveryFacts,
+  { action }: RecoveryPlan,
+  hasDefaultDirectory: boolean,
+): string[] {
+  if (action === 'join' && hasUnusedRestore(facts) && facts.prepared?.isDeliberate) {
+    return [
+      `joining gives up the restore that an earlier run has prepared here. ${advise('keep-unused-restore')}`,
+    ]
+  }
+  if (action === 'reject' && hasDefaultDirectory && facts.local.kind === 'empty')
+    return [`the default data directory has no data. ${advise('name-member-settings')}`]
+  return []
 }

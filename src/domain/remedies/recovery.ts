@@ -59,6 +59,16 @@ export const recoveryRemedies = {
     commands: ({ command }) => [command],
     text: ([recover]) => `If it is lost, stop this one, and run: ${recover}`,
   }),
+  'keep-unused-restore': destructive({
+    commands: () => ['--from', '--to'],
+    text: ([from, to]) =>
+      `To use it instead, stop every member, and repeat the ${from} or ${to} of that run`,
+  }),
+  'name-member-settings': safe({
+    commands: () => ['--config-file', '--data-dir'],
+    text: ([file, directory]) =>
+      `If the member keeps its data elsewhere, pass its ${file} or ${directory}`,
+  }),
   'delete-recovery-record': destructive({
     commands: () => ['metastore recover'],
     text: ([recover]) => `delete it, and run "${recover}" again`,

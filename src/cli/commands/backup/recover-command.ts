@@ -5,7 +5,8 @@ import { escapeControls, quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { silentLogger } from '../../../base/logging/logger.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
-import { hasUnusedRestore } from '../../../extras/recovery/recover/facts.js'
+import { hasUnusedRestore, type RecoveryFacts } from '../../../extras/recovery/recover/facts.js'
+import type { RecoveryPlan } from '../../../extras/recovery/recover/plan.js'
 import {
   type Recovery,
   type RecoveryRequest,
@@ -23,6 +24,7 @@ import {
   findingLines,
   listLines,
   planLines,
+  planWarnings,
   sourceRows,
 } from '../../output/recovery-printing.js'
 import { printResult } from '../../output/result.js'
@@ -65,6 +67,10 @@ export async function runRecover(
     : setup.configuration.dataDirectory
   const progress = new ProgressLine(process.stderr)
   let wasShown = false
+  const warnAbout = (facts: RecoveryFacts, plan: RecoveryPlan): void => {
+    for (const warning of planWarnings(facts, plan, setup.hasDefaultDataDirectory))
+      printProblem(process.stderr, warning)
+  }
   const request: RecoveryRequest = {
     to: archivePointOf(pointOf(command, 'to')),
     timeline: flags.timeline,
@@ -83,6 +89,7 @@ export async function runRecover(
       wasShown = true
       const lines = flags.json ? [] : [...findingLines(facts), ...planLines(facts, plan), '']
       for (const line of lines) printLine(process.stdout, escapeControls(line))
+      warnAbout(facts, plan)
       if (!flags.yes) await confirm('recover', 'Continue?', process)
       progress.show('checking for running members')
       return true
@@ -121,6 +128,7 @@ export async function runRecover(
   // A member's sockets and timers do not keep the process alive.
   const recovery = await new ProcessRef().during(running).finally(() => progress.clear())
   await report(recovery, wasShown, command, process)
+  if (!wasShown) warnAbout(recovery.facts, recovery.plan)
   if (recovery.start?.obstacle !== undefined) return 1
   return ['nothing', 'seed', 'join'].includes(recovery.plan.action) ? 0 : 1
 }
