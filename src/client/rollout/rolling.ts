@@ -258,7 +258,9 @@ export class Rolling<Values extends object> {
     const { values, checkup, readyAfterMs, hasEnded } = this.#run
     if (checkup === undefined || hasEnded || !this.minds(1)) return undefined
     const wasReady = readyAfterMs !== undefined
-    if (checkup.isOnTrial) return this.#notes.ifFailed(values, { reason, wasReady })
+    const lacksFallback = this.#fallbacks.hasLost && this.#isSuspect(this.#run)
+    if (checkup.isOnTrial || lacksFallback)
+      return this.#notes.ifFailed(values, { reason, wasReady })
     return this.#skipped && this.#notes.ifStranded(this.#skipped.values)
   }
 

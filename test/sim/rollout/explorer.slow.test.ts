@@ -156,6 +156,7 @@ const seeded = [
     120002512,
     '1 slow uncached flaky node throwing: set b crash, batches 13, sleep 2, sleep 3, set ax oom, guard, set x good',
   ],
+  [140005122, '2 slow eager restricted creeping node throwing: set a crash, compact, replace 1'],
   [120003924, '1 ready: set a good, sleep 2, crash 0, sleep 35, finish 1, sleep 20, crash 1'],
   [
     130000310,
