@@ -69,6 +69,7 @@ const scenarios = [
   '2 ready: set a hang, ail 1 70, sleep 3, set x good',
   '3 ready: set a hang, ail 2 70, sleep 3, set a good',
   '3 ready: set a hang, ail 1 70, sleep 35, set x crash',
+  '2 ready node: replace 0, database 70, guard',
   '8 ready node: set a good, sleep 2, database 150, sleep 40, set x good, sleep 150',
 ]
 
