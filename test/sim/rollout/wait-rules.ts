@@ -265,9 +265,12 @@ function hasLongBeenCurrent(ledger: Ledger, { expected }: WaitResult): boolean {
 
 /** A rejection needs a failure with values that were stored during the wait, or faults. */
 function mayBeRejected(ledger: Ledger, { fromMs, text }: WaitResult): boolean {
-  // An instance reports a start that an outage has failed, and the wait must then clear the settings.
-  const hasStartFailed = ledger.runs.some(({ life }) => ledger.startsInOutage(life))
-  if (hasStartFailed && text.includes('no change is at fault')) return true
+  // An instance reports a start that an outage holds up, and the wait must then clear the settings.
+  const isHeldUp = ({ life, readyMs, endMs }: Run) =>
+    ledger.startsInOutage(life) &&
+    readyMs + ledger.setup.minReadyMs > fromMs &&
+    endMs + leaseMs >= fromMs
+  if (ledger.runs.some(isHeldUp) && text.includes('no change is at fault')) return true
   const first = ledger.storedAt(fromMs)
   const stored = ledger.changes.slice(ledger.changes.indexOf(first))
   // Another attempt is unfinished while a killed process's lease has yet to expire.
