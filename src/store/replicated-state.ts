@@ -233,6 +233,10 @@ export class ReplicatedState implements StateMachine {
     return this.#state.gaps.latest?.index
   }
 
+  get sizeBytes(): number | undefined {
+    return this.persistence === 'in-memory' ? this.#engine.sizes().totalBytes : undefined
+  }
+
   get snapshotMetadata(): Buffer | undefined {
     return this.#engine.get(snapshotMetadataRow)
   }

@@ -8,6 +8,9 @@ import type { SnapshotCapture } from './state-machine.js'
 
 /** The interval between snapshots that are taken to free disk space. */
 const shrinkIntervalMs = 2000
+/** On a nearly full disk, a snapshot must free this share of the state's size, and this minimum. */
+const minGainShare = 1 / 16
+const minGainBytes = 1024 * 1024
 /** Segments kept only for lagging followers take at most this share of the free space. */
 const maxFreeShare = 1 / 8
 
@@ -45,6 +48,9 @@ export class LogCompactor {
   #appendedAtSnapshot = 0
   #snapshotIndex: number
   #lastSnapshotBytes: number
+  /** The state's largest size since the newest snapshot began, and since the one before. */
+  #peakBytes = 0
+  #earlierPeakBytes = 0
   #nextShrinkMs = 0
   #saving: Promise<void> | undefined
   #stopped = false
@@ -53,6 +59,7 @@ export class LogCompactor {
     this.#options = options
     this.#lastSnapshotBytes = options.lastSnapshotBytes
     if (options.snapshots !== undefined) this.#reportSizes(0)
+    this.#peakBytes = this.#stateBytes
     const { stateMachine, raft } = options
     this.#snapshotIndex = stateMachine.appliedIndex
     raft.compact(this.#localOnlyIndex)
@@ -77,11 +84,12 @@ export class LogCompactor {
    * snapshots early, so that deleted data frees its space.
    */
   tick(nowMs: number, appliedIfIdle: LogPosition | undefined): void {
-    const { space, snapshots, log } = this.#options
-    if (nowMs < this.#nextShrinkMs || !space.isLow('records')) return
-    this.#compactStorage()
+    const { space, snapshots } = this.#options
+    this.#peakBytes = Math.max(this.#peakBytes, this.#stateBytes)
+    if (nowMs < this.#nextShrinkMs) return
+    if (space.isLow('records')) this.#compactStorage()
     if (snapshots === undefined || appliedIfIdle === undefined || this.#saving !== undefined) return
-    if (log.appendedBytes === this.#appendedAtSnapshot) return
+    if (!this.#snapshotFreesSpace) return
     this.#startSnapshot(appliedIfIdle)
     // A large state is saved less often: at most a tenth of the time.
     void this.#whenSaved(() => {
@@ -126,8 +134,26 @@ export class LogCompactor {
     return newBytes > Math.max(snapshotThresholdBytes, this.#lastSnapshotBytes)
   }
 
+  get #stateBytes(): number {
+    return this.#options.stateMachine.sizeBytes ?? 0
+  }
+
+  /** Whether space is short, and a snapshot would free enough of it. */
+  get #snapshotFreesSpace(): boolean {
+    const { space, log } = this.#options
+    const hasNewEntries = log.appendedBytes !== this.#appendedAtSnapshot
+    if (hasNewEntries && space.isLow('records')) return true
+    if (!space.isNearlyFull) return false
+    // A snapshot at the same index replaces the newest one, and leaves the one before.
+    const heldBytes = Math.max(this.#peakBytes, hasNewEntries ? this.#earlierPeakBytes : 0)
+    const bytes = this.#stateBytes
+    return heldBytes - bytes >= Math.max(minGainShare * bytes, minGainBytes)
+  }
+
   #startSnapshot(applied: LogPosition): void {
     invariant(this.#saving === undefined, 'one snapshot is written at a time')
+    this.#earlierPeakBytes = this.#peakBytes
+    this.#peakBytes = this.#stateBytes
     this.#appendedAtSnapshot = this.#options.log.appendedBytes
     this.#snapshotIndex = applied.index
     const capture = this.#options.stateMachine.capture()

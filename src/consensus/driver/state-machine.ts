@@ -32,6 +32,8 @@ export interface StateMachine {
   readonly durableIndex: number
   /** An applied entry that other members may not understand. One that lacks it gets a snapshot. */
   readonly localOnlyIndex?: number | undefined
+  /** The size of an in-memory state. It may shrink without a new entry. */
+  readonly sizeBytes?: number | undefined
   /** Calls `listener` whenever {@link durableIndex} changes. Only one listener is supported. */
   onDurable(listener: (index: number) => void): void
   /**

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { unguarded } from '../../../src/base/disk/disk-guard.js'
 import { LogCompactor, LogRetention } from '../../../src/consensus/driver/log-compactor.js'
@@ -52,3 +53,84 @@ test('memory keeps all retained entries if the WAL does not serve followers', ()
   expect(kept({ catchUpBytes: 0 }).memory).toBe(64)
   expect(kept({ isLow: true }).memory).toBe(64)
 })
+
+/** An in-memory state that has a snapshot of 100 MiB. `run` returns the sizes of new snapshots. */
+function snapshotted(disk: 'ample' | 'nearly full' | 'full') {
+  let nowMs = 0
+  const saved: number[] = []
+  const state = {
+    persistence: 'in-memory',
+    appliedIndex: 1,
+    sizeBytes: 100 * mebibyte,
+    capture: () => ({ index: state.appliedIndex, chunks: [], close: () => {} }),
+  }
+  const log = { appendedBytes: 0, compact: async () => {} }
+  const compactor = new LogCompactor({
+    raft: { configuration: { voters: [1n], votersOutgoing: [], learners: [] }, compact: () => {} },
+    log,
+    stateMachine: state,
+    snapshots: { save: async () => saved.push(state.sizeBytes / mebibyte), compactIndex: 0 },
+    space: { ...unguarded, isNearlyFull: disk !== 'ample', isLow: () => disk === 'full' },
+    clock: { nowMs: () => nowMs },
+    lastSnapshotBytes: state.sizeBytes,
+    retention: new LogRetention(0),
+  } as never)
+  return {
+    sweepTo(mebibytes: number) {
+      state.sizeBytes = mebibytes * mebibyte
+    },
+    write() {
+      state.appliedIndex++
+      log.appendedBytes += 100
+    },
+    async run() {
+      for (let tick = 0; tick < 5; tick++, nowMs += 1000) {
+        compactor.tick(nowMs, { index: state.appliedIndex, term: 1 })
+        await setImmediate()
+      }
+      return saved.splice(0)
+    },
+  }
+}
+
+test('on a nearly full disk, both snapshots are replaced once the state has shrunk', async () => {
+  const member = snapshotted('nearly full')
+  member.write()
+  member.sweepTo(10)
+  expect(await member.run()).toEqual([10])
+  member.write()
+  expect(await member.run()).toEqual([10])
+  member.write()
+  expect(await member.run()).toEqual([])
+})
+
+test('data that only the log holds is freed too', async () => {
+  const member = snapshotted('nearly full')
+  member.write()
+  member.sweepTo(150)
+  expect(await member.run()).toEqual([])
+  member.sweepTo(100)
+  expect(await member.run()).toEqual([100])
+})
+
+test('a snapshot that was taken during a sweep is replaced without a further write', async () => {
+  const member = snapshotted('full')
+  member.write()
+  expect(await member.run()).toEqual([100])
+  member.sweepTo(10)
+  expect(await member.run()).toEqual([10])
+})
+
+test.each([
+  ['ample', 10],
+  ['nearly full', 100],
+  ['nearly full', 96],
+] as const)(
+  'no early snapshot if the disk is %s and %d MiB of the state remain',
+  async (disk, size) => {
+    const member = snapshotted(disk)
+    member.write()
+    member.sweepTo(size)
+    expect(await member.run()).toEqual([])
+  },
+)
