@@ -169,7 +169,8 @@ export class RollingConfig<Values extends Offer, Value> {
     const [newest, earlier] = live.kept
     if (crash?.verdict && newest && earlier && isMeant(newest)) {
       live.keepBoth(earlier, undefined)
-      if (offered.snapshot === newest)
+      // With the stored values at hand, the fleet may know of newer ones that have worked.
+      if (offered.snapshot === newest && (newest.fromCache || live.error !== undefined))
         offered = (await this.#settings.fallbackOf(earlier)) ?? offered
     }
     return this.#member.start(live, offered, this.#closed)

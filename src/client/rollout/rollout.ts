@@ -14,7 +14,7 @@ import {
   Session,
 } from '../concurrency/index.js'
 import { changeRevisionOf, hasShrunkSince, lastPutOf } from '../config/change-revision.js'
-import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
+import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import {
   type ChangeReading,
   FleetKeys,
@@ -115,6 +115,8 @@ export class Rollout {
   /** Resolves once the notes so far are written. */
   #noted: Promise<unknown> = Promise.resolve()
   #hasWarned = false
+  /** The values with which the last process crashed, until the record has taken that into account. */
+  #crashed: PrefixSnapshot | undefined
   /** Set while this is the instance that tries the last good values. */
   #retreat: Session | undefined
   /** Resolves once the last mark is written, or no longer wanted. */
@@ -175,7 +177,9 @@ export class Rollout {
     { hasFallback, isCached }: { readonly hasFallback: boolean; readonly isCached: boolean },
     signal: CancelSignal,
   ): Promise<StartDecision> {
-    return this.#briefly<StartDecision>({ defers: false }, signal, async (signal) => {
+    const hasCrashed =
+      hasFallback && this.#crashed !== undefined && hasSameContents(stored, this.#crashed)
+    return this.#briefly<StartDecision>({ defers: hasCrashed }, signal, async (signal) => {
       for (;;) {
         const reading = await this.#read(stored, signal)
         const { record, state, traffic } = reading
@@ -185,7 +189,8 @@ export class Rollout {
         const wasOwn = (each: Attempt): boolean =>
           isCached && each.host === host && (each.pid === pid || !isRunning?.(each.pid))
         const wasKilled = !verdict && hasFallback && openAttempts(record, state).some(wasOwn)
-        const decision = wasKilled ? 'defer' : decideStart(record, state, host)
+        const isSuspect = wasKilled || (hasCrashed && !verdict)
+        const decision = isSuspect ? 'defer' : decideStart(record, state, host)
         if (verdict && decision !== 'retrial') this.note(stored)
         // A turn without an attempt is that of a sibling which is starting with a fallback.
         const attempts = record.candidate?.attempts.length ?? 0
@@ -368,6 +373,7 @@ export class Rollout {
    * what a reading implies.
    */
   note(change: PrefixSnapshot, event?: RolloutEvent): void {
+    if (event?.type === 'failed' && event.isBelated) this.#crashed = change
     this.#afterNotes(
       () => this.#write(change, event),
       (error) => this.#warn(error),
@@ -385,8 +391,10 @@ export class Rollout {
       const state = isCached ? recordedState(record, reading.state) : reading.state
       if (state === undefined) return
       const next = event ? advance(record, state, event, revision) : record
+      const isWritten = await this.#keys.write(reading, next, { signal })
+      if (isWritten && reading.stored && event?.type === 'failed') this.#crashed = undefined
       // One stranded host is enough, and many would compete for the field.
-      if ((await this.#keys.write(reading, next, { signal })) || event?.type === 'stranded') return
+      if (isWritten || event?.type === 'stranded') return
     }
   }
 

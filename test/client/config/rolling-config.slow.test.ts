@@ -2,8 +2,10 @@ import * as v from 'valibot'
 import { describe, expect, test } from 'vitest'
 import { asProgram } from '../../../src/base/caller.js'
 import { prefixRange } from '../../../src/base/encoding/bytes.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { followInstances } from '../../../src/client/rollout/follow-instances.js'
 import { rejectionsOf } from '../../../src/client/rollout/state/rejections.js'
+import { onlyReads } from '../../../src/wire/index.js'
 import { Connection } from '../../sim/rollout/connection.js'
 import { SimulatedProcess } from '../../sim/world/process.js'
 import { type FleetOptions, report, Services } from './rolling-fleet.js'
@@ -285,6 +287,34 @@ describe('a crash', () => {
     await fleet.clock.advance(60_000)
     expect(fleet.all.flatMap(({ seen }) => seen).filter((pool) => pool === bad)).toHaveLength(2)
     expect(fleet.pools).toEqual(good)
+  })
+
+  test('returns to the newest values that have worked, although the cache has older ones', async () => {
+    const fleet = await Services.start({ size: 1 })
+    for (const pool of [20, bad]) {
+      await fleet.change(pool)
+      await fleet.clock.advance(10_000)
+    }
+    expect((await fleet.all[0].restart(1)).seen).toEqual([10, 20, bad, 20])
+  })
+
+  test.for(['read', 'written'])('is not repeated if the record cannot be %s', async (access) => {
+    const fleet = await Services.start({ size: 1 })
+    const service = await fleet.change(bad)
+    await fleet.clock.advance(10_000)
+    // Without its attempt, only the note tells of the crash.
+    await service.close()
+    const { store } = fleet.server
+    const txn = store.txn.bind(store)
+    store.txn = async (request, options) => {
+      const ranges = request.success.flatMap(({ requestRange }) => requestRange ?? [])
+      const readsRecord = ranges.some(({ key }) => String(key).startsWith(report))
+      if (onlyReads(request) && (access === 'written' || !readsRecord)) return txn(request, options)
+      throw new MetastoreError('permission-denied')
+    }
+    await service.restart(1)
+    expect(service.seen).toEqual([10, bad, 10])
+    expect(service.errors).toContainEqual(expect.stringContaining('cannot use the rollout record'))
   })
 
   test('during an outage is not repeated from the cache, and is reported afterward', async () => {

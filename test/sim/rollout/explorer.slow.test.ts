@@ -163,6 +163,10 @@ const seeded = [
     130000310,
     '3 ready uncached young throwing: wait, sleep 20, prepare, scale 4, set a late, upgrade, crash 2',
   ],
+  [
+    197210354,
+    '19 ready min-ready eager young restricted etcd flaky node throwing: prepare, migrate, set x late',
+  ],
 ] as const
 
 test.for(seeded)('the rules hold for seed %i with %s', async ([seed, steps]) => {
