@@ -52,6 +52,14 @@ export function writableDiskBytes(
   return Math.ceil(bytes + Math.min(bytes / 4, 2 * maxMarginBytes))
 }
 
+/** A smaller gain is not worth a rewrite, however short space is. */
+export const minUrgentBytes = mebibyte
+
+/** The least gain for which `dataBytes` are worth rewriting on a nearly full disk. */
+export function urgentGainBytes(dataBytes: number): number {
+  return Math.max(dataBytes / 16, minUrgentBytes)
+}
+
 /** What writers need to know about their disk. */
 export interface SpaceGuard {
   /**

@@ -1,3 +1,4 @@
+import { urgentGainBytes } from '../../base/disk/disk-guard.js'
 import { isNoSpace } from '../../base/disk/io-errors.js'
 import { invariant } from '../../base/errors/errors.js'
 import type { LogPosition, SnapshotMetadata, StoredLog } from '../raft/index.js'
@@ -8,9 +9,6 @@ import type { SnapshotCapture } from './state-machine.js'
 
 /** The interval between snapshots that are taken to free disk space. */
 const shrinkIntervalMs = 2000
-/** On a nearly full disk, a snapshot must free this share of the state's size, and this minimum. */
-const minGainShare = 1 / 16
-const minGainBytes = 1024 * 1024
 /** Segments kept only for lagging followers take at most this share of the free space. */
 const maxFreeShare = 1 / 8
 
@@ -147,7 +145,7 @@ export class LogCompactor {
     // A snapshot at the same index replaces the newest one, and leaves the one before.
     const heldBytes = Math.max(this.#peakBytes, hasNewEntries ? this.#earlierPeakBytes : 0)
     const bytes = this.#stateBytes
-    return heldBytes - bytes >= Math.max(minGainShare * bytes, minGainBytes)
+    return heldBytes - bytes >= urgentGainBytes(bytes)
   }
 
   #startSnapshot(applied: LogPosition): void {

@@ -1,5 +1,5 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
-import type { SpaceGuard } from '../../base/disk/disk-guard.js'
+import { minUrgentBytes, type SpaceGuard, urgentGainBytes } from '../../base/disk/disk-guard.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { Engine } from '../engine/engine.js'
@@ -33,10 +33,7 @@ const wasteFraction = 0.25
 const toleratedFraction = 0.5
 /** Minimum removed bytes worth reclaiming. */
 const minWasteBytes = 8 * 1024 * 1024
-/** The fraction and the minimum on a nearly full disk. */
-const urgentFraction = 1 / 16
-const minUrgentBytes = 1024 * 1024
-/** A rewrite that gains even less, or follows a failure, waits this multiple of the last one's duration. */
+/** A rewrite that gains less than `urgentGainBytes`, or follows a failure, waits this multiple of the last one's duration. */
 const pausePerRewrite = 20
 const minSmallGainPauseMs = 60_000
 const minFailurePauseMs = 5000
@@ -147,7 +144,7 @@ export class Sweeper {
   get #isUrgent(): boolean {
     if (!this.#disk?.space.isNearlyFull) return false
     const { totalBytes } = this.#engine.sizes()
-    if (this.#wasteBytes >= Math.max(urgentFraction * totalBytes, minUrgentBytes)) return true
+    if (this.#wasteBytes >= urgentGainBytes(totalBytes)) return true
     return (
       this.hasWaste && this.#disk.space.isLow('records') && this.#hasPaused(minSmallGainPauseMs)
     )
