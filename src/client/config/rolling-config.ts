@@ -170,7 +170,7 @@ export class RollingConfig<Values extends Offer, Value> {
     if (crash?.verdict && newest && earlier && isMeant(newest)) {
       live.keepBoth(earlier, undefined)
       // With the stored values at hand, the fleet may know of newer ones that have worked.
-      if (offered.snapshot === newest && (newest.fromCache || live.error !== undefined))
+      if (offered.snapshot === newest && !this.#member.isStored(live, offered))
         offered = (await this.#settings.fallbackOf(earlier)) ?? offered
     }
     return this.#member.start(live, offered, this.#closed)

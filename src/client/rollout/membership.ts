@@ -61,10 +61,14 @@ export class Membership<Values extends object> {
     )
   }
 
+  /** Whether these are the stored values, as opposed to a stand-in for them. */
+  isStored(live: LivePrefixes, offered: Values): boolean {
+    return !this.#sourceOf(offered).fromCache && live.error === undefined
+  }
+
   /** Chooses the first values. `offered` are those of the last accepted snapshot. */
   start(live: LivePrefixes, offered: Values, signal: CancelSignal): Promise<Values> {
-    const isStored = !this.#sourceOf(offered).fromCache && live.error === undefined
-    return this.rolling.start(offered, isStored, live.kept, signal)
+    return this.rolling.start(offered, this.isStored(live, offered), live.kept, signal)
   }
 
   /** Waits up to 2 s for the fleet to be told. */
