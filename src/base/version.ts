@@ -28,4 +28,4 @@ export const etcdApiVersion = '3.7.1'
 export const etcdStorageVersion = '3.7.0'
 
 /** This package's version. A test keeps it equal to the one in package.json. */
-export const metastoreVersion: string = '0.10.0'
+export const metastoreVersion: string = '0.11.0'
