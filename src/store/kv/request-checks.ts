@@ -92,11 +92,15 @@ export function checkKey(key: Uint8Array): void {
   if (key.length === 0) throw new MetastoreError('key-not-provided')
 }
 
-/** Whether every range in a read-only transaction is serializable. */
+/**
+ * Whether a read-only transaction asks to be serializable: it has a range, and every range does.
+ * A comparison has no such option, so a transaction without ranges is linearizable, unlike in etcd.
+ */
 export function onlySerializableReads({ success, failure }: TxnRequest): boolean {
   const isSerializable = (operation: RequestOp): boolean =>
     operation.requestRange?.serializable === true
-  return success.every(isSerializable) && failure.every(isSerializable)
+  const hasRange = success.length > 0 || failure.length > 0
+  return hasRange && success.every(isSerializable) && failure.every(isSerializable)
 }
 
 interface Touched {

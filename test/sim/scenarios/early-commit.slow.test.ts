@@ -3,6 +3,7 @@ import { describeArchive } from '../../../src/domain/problems/archive-summary.js
 import { archiveOf } from '../../../src/domain/problems/backups.js'
 import { recover } from '../../../src/extras/recovery/recover/recover.js'
 import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
+import { isAtRevision, RequestOp, rangeOp, TxnRequest } from '../../../src/wire/index.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { configurationOf, peerUrlOf } from '../world/machine.js'
@@ -95,6 +96,28 @@ describe('when only a follower knows that its write is committed', () => {
     const group = await afterEarlyCommit(putNew)
     expect(await read(group.cluster, group[role], 'key')).toBe('new')
   })
+
+  const key = Buffer.from('key')
+  const compare = [isAtRevision(key, 2)]
+  const [local, current] = [true, false].map((serializable) => rangeOp({ key, serializable }))
+  test.each([
+    ['is empty', {}, 3],
+    ['only compares', { compare }, 3],
+    [
+      'nests a comparison',
+      { success: [RequestOp.create({ requestTxn: TxnRequest.create({ compare }) })] },
+      3,
+    ],
+    ['has one linearizable range', { compare, success: [local], failure: [current] }, 3],
+    ['has only serializable ranges', { compare, failure: [local] }, 2],
+  ])(
+    'a transaction on the leader that %s reads the right revision',
+    async (_shape, txn, revision) => {
+      const { cluster, leader } = await afterEarlyCommit(putNew)
+      const { header } = await cluster.complete(cluster.store(leader).txn(txn))
+      expect(header.revision).toBe(revision)
+    },
+  )
 
   test.each(['leader', 'other'])(
     'a new lease can be renewed through the %s member',
