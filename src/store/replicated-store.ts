@@ -299,6 +299,7 @@ export class ReplicatedStore implements Store {
         state.keyValues.auth.require(current, ...permissionsForRange(keys))
       },
       client,
+      () => this.auth.untilCurrent({ withoutQuorum: true }),
     )
   }
 

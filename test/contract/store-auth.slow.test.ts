@@ -5,6 +5,7 @@ import type { WatchResponse } from '../../src/wire/index.js'
 import { bytes, putOp, rejection, txnOp } from '../support/requests.js'
 import { StoreFixture, storeKinds } from '../support/store-fixture.js'
 import { logIn, turnOnAuth } from '../support/users.js'
+import { waitFor } from '../support/wait-for.js'
 
 for (const kind of storeKinds) {
   test(`users, roles and permissions survive a restart, but tokens do not: ${kind}`, async () => {
@@ -45,6 +46,7 @@ test('a password change invalidates tokens, and losing permission cancels watche
     const watches = store.watch(sink, { caller: identify() })
     watches.create({ key: bytes('a'), rangeEnd: bytes('b') })
     watches.create({ key: bytes('a'), rangeEnd: bytes('c') })
+    await waitFor('the denial', () => seen.length === 2)
     expect(seen.map(({ canceled }) => canceled)).toEqual([false, true])
     await store.auth.change({ userRevokeRole: { name: 'ann', role: 'a' } })
     expect(seen.at(-1)).toMatchObject({

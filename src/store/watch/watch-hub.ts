@@ -175,12 +175,17 @@ export class WatchHub {
 
   /**
    * Opens a watch stream, which the caller must close. `access` authorizes watches and allows all
-   * by default.
+   * by default. A new watch that it denies is checked again after `catchUp`, which must not reject.
    * @throws MetastoreError `server-stopped` if the hub is closed
    */
-  open(sink: WatchSink, access: WatchAccess = () => {}, client = programClient): WatchStream {
+  open(
+    sink: WatchSink,
+    access: WatchAccess = () => {},
+    client = programClient,
+    catchUp?: () => Promise<void>,
+  ): WatchStream {
     if (this.#closed) throw new MetastoreError('server-stopped')
-    const stream = new HubStream(this.#host, sink, access, client)
+    const stream = new HubStream(this.#host, sink, access, client, catchUp)
     this.#streams.add(stream)
     return stream
   }
@@ -205,6 +210,9 @@ export class WatchHub {
       progressIntervalMs: this.#options.progressIntervalMs,
       get revision() {
         return hub.#publishedRevision
+      },
+      get compactedRevision() {
+        return hub.#options.history.compactedRevision
       },
       isSynced: (watcher) => {
         return watcher.state === 'synced' && !this.#synced.hasPendingEvents(watcher)

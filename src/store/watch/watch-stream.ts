@@ -4,6 +4,7 @@ import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
+import { HeldRequests } from './held-requests.js'
 import { afterAllKeys, type KeyInterval } from './interval-index.js'
 import { eventFilter, Watcher, type WatcherStream, type WatchKeys } from './watcher.js'
 
@@ -42,6 +43,11 @@ export interface WatchStream {
   requestProgress(): void
   /** Call when the sink is writable again after {@link WatchSink.send} returned false. */
   drained(): void
+  /**
+   * Set while too many requests wait for the member to catch up. Await it before the next request.
+   * @internal
+   */
+  readonly backlog?: Promise<void> | undefined
   /** Cancels all watches and sends no further responses. Idempotent. */
   close(): void
 }
@@ -52,6 +58,7 @@ export interface StreamHost {
   readonly progressIntervalMs: number
   /** The last revision that was published. */
   readonly revision: number
+  readonly compactedRevision: number
   /** Whether the watcher has received all of its events. */
   isSynced(watcher: Watcher): boolean
   header(revision: number): ResponseHeader
@@ -75,16 +82,25 @@ export class HubStream implements WatchStream, WatcherStream {
   readonly #host: StreamHost
   readonly #sink: WatchSink
   readonly #access: WatchAccess
+  readonly #catchUp: (() => Promise<void>) | undefined
+  /** Created on demand, because most streams never see a denial. */
+  #held: HeldRequests | undefined
 
   constructor(
     host: StreamHost,
     sink: WatchSink,
     access: WatchAccess,
     readonly client: ClientId,
+    catchUp?: () => Promise<void>,
   ) {
     this.#host = host
     this.#sink = sink
     this.#access = access
+    this.#catchUp = catchUp
+  }
+
+  get backlog(): Promise<void> | undefined {
+    return this.#held?.backlog
   }
 
   get paused(): boolean {
@@ -98,9 +114,34 @@ export class HubStream implements WatchStream, WatcherStream {
 
   create(request: Partial<WatchCreateRequest>): void {
     if (this.#isClosed) return
+    const { revision } = this.#host
+    const rejection = this.#rejectionOf(request, 'created')
+    // Even the leader may not have applied a grant that the client has seen acknowledged.
+    const caughtUp = rejection === undefined ? undefined : this.#catchUp?.()
+    if (caughtUp === undefined && this.#held?.isEmpty !== false) {
+      this.#create(request, rejection, revision)
+      return
+    }
+    const bytes = (request.key?.length ?? 0) + (request.rangeEnd?.length ?? 0)
+    this.#held ??= new HeldRequests()
+    this.#held.add(() => this.#createHeld(request, revision), bytes, caughtUp)
+  }
+
+  /** The wait costs the watch no event, unless those events have been compacted meanwhile. */
+  #createHeld(request: Partial<WatchCreateRequest>, arrivalRevision: number): void {
+    if (this.#isClosed) return
+    const revision = Math.max(arrivalRevision, this.#host.compactedRevision)
+    this.#create(request, this.#rejectionOf(request, 'created'), revision)
+  }
+
+  /** A watch without a start revision gets the events after `revision`. */
+  #create(
+    request: Partial<WatchCreateRequest>,
+    rejection: string | undefined,
+    revision: number,
+  ): void {
     const startRevision = request.startRevision ?? 0
     const interval = intervalOf(request)
-    const rejection = this.#rejectionOf(request, 'created')
     if (rejection !== undefined) {
       this.#reject(rejection)
     } else if (startRevision < 0) {
@@ -110,11 +151,20 @@ export class HubStream implements WatchStream, WatcherStream {
     } else if (this.#isTaken(request.watchId)) {
       this.#reject(duplicateIdReason)
     } else {
-      this.#accept(request, interval, startRevision)
+      this.#accept(request, interval, startRevision, revision)
     }
   }
 
+  #inOrder(serve: () => void): void {
+    if (this.#held?.isEmpty === false) this.#held.add(serve)
+    else serve()
+  }
+
   cancel(watchId: bigint): void {
+    this.#inOrder(() => this.#cancel(watchId))
+  }
+
+  #cancel(watchId: bigint): void {
     const watcher = this.#watchers.get(watchId)
     if (watcher === undefined) return
     this.#watchers.delete(watchId)
@@ -134,6 +184,10 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   requestProgress(): void {
+    this.#inOrder(() => this.#reportProgress())
+  }
+
+  #reportProgress(): void {
     if (this.#watchers.size === 0 || this.#isPaused) return
     for (const watcher of this.#watchers.values()) if (!this.canSendProgress(watcher)) return
     this.send(progressResponse(this.#currentHeader(), noWatchId))
@@ -190,6 +244,7 @@ export class HubStream implements WatchStream, WatcherStream {
     request: Partial<WatchCreateRequest>,
     interval: KeyInterval,
     startRevision: number,
+    revision: number,
   ): void {
     const watcher = new Watcher(this, request.watchId || this.#freeId(), {
       keys: request,
@@ -198,11 +253,12 @@ export class HubStream implements WatchStream, WatcherStream {
       fragment: request.fragment ?? false,
       progressNotify: request.progressNotify ?? false,
       startRevision,
-      nextRevision: startRevision === 0 ? this.#host.revision + 1 : startRevision,
+      nextRevision: startRevision === 0 ? revision + 1 : startRevision,
     })
     this.#watchers.set(watcher.id, watcher)
     this.#host.register(watcher)
-    this.send(createdResponse(this.#currentHeader(), watcher.id))
+    // Clients resume from this header's revision.
+    this.send(createdResponse(this.#host.header(revision), watcher.id))
     if (watcher.progressNotify) this.#scheduleProgress()
   }
 

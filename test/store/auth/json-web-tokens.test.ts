@@ -12,6 +12,7 @@ import type { WatchResponse } from '../../../src/wire/index.js'
 import { openMemberStore } from '../../support/member-store.js'
 import { bytes, rejection } from '../../support/requests.js'
 import { logIn, turnOnAuth } from '../../support/users.js'
+import { waitFor } from '../../support/wait-for.js'
 
 interface KeyPair {
   readonly publicKey: KeyObject
@@ -189,6 +190,7 @@ test('an auth change invalidates a token but does not cancel its watches', async
     expect(await rejection(store.put({ key: bytes('a') }, { caller }))).toBe('auth-revision-old')
     expect(await rejection(store.range({ key: bytes('a') }, { caller }))).toBe('auth-revision-old')
     watches.create({ key: bytes('a') })
+    await waitFor('the denial', () => seen.length === 2)
     expect(seen.map(({ canceled }) => canceled)).toEqual([false, true])
     const again = await logIn(store, 'ann', 'hers')
     await store.put({ key: bytes('a') }, { caller: again })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { JsonWebTokens } from '../../../src/store/auth/json-web-tokens.js'
 import { Logins } from '../../../src/store/auth/logins.js'
+import { settled } from '../../support/fake-clock.js'
 import { RecordingSink } from '../../support/recording-sink.js'
 import { bytes } from '../../support/requests.js'
 import { turnOnAuth } from '../../support/users.js'
@@ -37,8 +38,9 @@ describe.each(['simple', 'JWT'])('a stream with a %s token', (kind) => {
       open() {
         const sink = new RecordingSink()
         const stream = store.watch(sink, { caller: store.auth.identifyStream(() => ({ token })) })
-        return (key = 'a') => {
+        return async (key = 'a') => {
           stream.create({ key: bytes(key) })
+          await cluster.wait(store.readIndex().then(settled))
           return sink.responses.at(-1).cancelReason || 'created'
         }
       },
@@ -50,10 +52,10 @@ describe.each(['simple', 'JWT'])('a stream with a %s token', (kind) => {
     const watch = setup.open()
     await setup.expire()
     await setup.change({ roleAdd: { name: 'other' } }, { disable: {} }, { enable: {} })
-    expect(watch()).toBe('created')
-    expect(watch('b')).toContain('permission denied')
+    expect(await watch()).toBe('created')
+    expect(await watch('b')).toContain('permission denied')
     await setup.change({ userRevokeRole: { name: 'ann', role: 'a' } })
-    expect(watch()).toContain('permission denied')
+    expect(await watch()).toContain('permission denied')
   })
 
   test.each([
@@ -74,17 +76,17 @@ describe.each(['simple', 'JWT'])('a stream with a %s token', (kind) => {
     await using setup = await start()
     const watch = setup.open()
     await setup.change(...changes)
-    expect(watch()).toMatch(/invalid auth token|revision of auth store is old/)
+    expect(await watch()).toMatch(/invalid auth token|revision of auth store is old/)
     await setup.expire()
-    expect(watch()).toContain('invalid auth token')
+    expect(await watch()).toContain('invalid auth token')
   })
 
   test('is rejected if the token was invalid when it opened', async () => {
     await using setup = await start()
     await setup.change({ userChangePassword: { ...ann, password: 'new' } })
-    expect(setup.open()()).toMatch(/invalid auth token|revision of auth store is old/)
+    expect(await setup.open()()).toMatch(/invalid auth token|revision of auth store is old/)
     await setup.expire()
-    expect(setup.open()()).toContain('invalid auth token')
+    expect(await setup.open()()).toContain('invalid auth token')
   })
 })
 

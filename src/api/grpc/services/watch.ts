@@ -50,6 +50,7 @@ async function watch(
   try {
     for await (const request of requests) {
       serve(watches, request)
+      if (watches.backlog !== undefined) await watches.backlog
       if (++served % requestsPerTurn !== 0) continue
       // Create and cancel responses ignore backpressure, so pause reading requests instead.
       await paced.ready()

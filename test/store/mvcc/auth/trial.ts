@@ -117,7 +117,7 @@ export class Trial {
   async take(steps: readonly Step[]): Promise<void> {
     for (const each of steps) {
       if ('change' in each) await this.change(each.change)
-      else if ('watched' in each) this.watch(each.user, each.watched)
+      else if ('watched' in each) await this.watch(each.user, each.watched)
       else await this.request(each.user, each.request)
     }
   }
@@ -161,14 +161,17 @@ export class Trial {
     }
   }
 
-  private watch(name: string, keys: ModelRange): void {
+  private async watch(name: string, keys: ModelRange): Promise<void> {
     const watch = { user: name, watched: keys, isCanceled: false }
-    const send = ({ canceled }: WatchResponse) => {
-      watch.isCanceled ||= canceled
-      return true
-    }
-    const caller = { user: name }
-    this.store.watch({ send }, { caller }).create(bytesOf(keys))
+    const answered = new Promise<void>((resolve) => {
+      const send = ({ canceled }: WatchResponse) => {
+        watch.isCanceled ||= canceled
+        resolve()
+        return true
+      }
+      this.store.watch({ send }, { caller: { user: name } }).create(bytesOf(keys))
+    })
+    await this.clock.complete(answered)
     const isAllowed = this.rightsOf(name).mayRead(keys)
     this.judge(`${name}: watch ${JSON.stringify(keys)}`, isAllowed, watch.isCanceled)
     if (isAllowed) this.watches.add(watch)
