@@ -30,7 +30,8 @@ COPY --from=build /opt/metastore /opt/metastore
 # The user and the `node` command are those of the Node images, for existing volumes and health checks.
 RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \
   && useradd --uid 1000 --user-group --create-home node && install -d -o node /data
-USER node
+# A number, because Kubernetes cannot check a name for runAsNonRoot. This is the user `node`.
+USER 1000
 # Fills the compile cache, which a read-only container cannot do. It only saves time, so a failure is ignored.
 RUN mkdir -m 700 /home/node/.cache \
   && timeout 5 metastore --data-dir /tmp/first-start --listen-client-urls http://127.0.0.1:0 --listen-peer-urls http://127.0.0.1:0; \

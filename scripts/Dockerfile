@@ -13,7 +13,8 @@ COPY --from=build /package /package
 RUN npm install --global /package/*.tgz && rm -r /package && install -d -o node /data
 # Makes glibc return freed buffers to the system: see docs/operations/deploy.md.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
-USER node
+# A number, because Kubernetes cannot check a name for runAsNonRoot. This is the user `node`.
+USER 1000
 VOLUME /data
 EXPOSE 2379 2380
 HEALTHCHECK CMD ["node", "-e", "fetch('http://localhost:2379/health').then(({ ok }) => process.exit(ok ? 0 : 1))"]

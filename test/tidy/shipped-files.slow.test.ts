@@ -51,3 +51,10 @@ test.each(['deploy', 'scripts'])(
     expect(allowed.filter(isInFolders)).toEqual(packed.filter(isInFolders))
   },
 )
+
+test.each(['deploy', 'scripts'])(
+  '%s/Dockerfile names the owner of existing volumes by number, for runAsNonRoot',
+  (folder) => {
+    expect(read(`${folder}/Dockerfile`).match(/^USER .*/gm)).toEqual(['USER 1000'])
+  },
+)
