@@ -185,7 +185,7 @@ class Attempt<Value> implements Transaction<Value, unknown> {
       return (await fencedTxn(this.#context.calls, { compare, success }, options)).succeeded
     } catch (error) {
       if (!hasCode(error, 'too-many-operations')) throw error
-      const fence = options.ifHeld === undefined ? '' : ', and ifHeld counts as a read'
+      const fence = options.ifHeld === undefined ? '' : ', and ifHeld counts as two reads'
       throw new MetastoreError(
         error.code,
         `the transaction reads ${compare.length} keys and prefixes and writes ${success.length} keys, ` +

@@ -161,6 +161,9 @@ export async function proclaim(
 /**
  * Adds the condition that the key is still first to a transaction without a failure branch.
  * Returns undefined if it is not.
+ *
+ * That takes two comparisons, because a recovery can bring an older key back. Nesting would save
+ * none: etcd subtracts a transaction's operations from the limit of those inside it.
  */
 export async function txnIfFirst(
   calls: StoreCalls,
@@ -177,13 +180,8 @@ export async function txnIfFirst(
   }
   // Tells which comparison failed.
   const failure = [rangeOp({ ...firstUpTo(own), keysOnly: true })]
-  const send = (...fence: TxnRequest['compare']): Promise<TxnResponse> =>
-    calls.txn({ compare: [...fence, ...compare], success, failure }, options)
-  const response = await send(exists, noneIsOlder).catch((error: unknown) => {
-    // The fence is documented to take only one of the caller's operations.
-    if (hasCode(error, 'too-many-operations')) return send(exists)
-    throw error
-  })
+  const fenced = { compare: [exists, noneIsOlder, ...compare], success, failure }
+  const response = await calls.txn(fenced, options)
   const first = response.responses[0]?.responseRange?.kvs[0]
   return response.succeeded || isOwn(first, own) ? response : undefined
 }

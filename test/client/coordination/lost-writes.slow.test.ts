@@ -228,18 +228,21 @@ test('a restart changes nothing, not even a value that another client has procla
   expect([lock.lost.aborted, leadership.lost.aborted]).toEqual([false, false])
 })
 
-test('ifHeld takes one operation of a transaction', async () => {
+test('ifHeld takes two reads of a transaction, and drops neither to fit', async () => {
   await using server = await createMetastore({ maxTxnOps: 4 })
   await using ifHeld = await server.client.lock('job')
-  const readAndWrite = (count: number) =>
+  const readAndWrite = (reads: number) =>
     server.client.transact(
       async (tx) => {
-        for (let at = 0; at < count; at++) await tx.get(`k${at}`)
-        tx.put('done', `${count}`)
+        for (let at = 0; at < reads; at++) await tx.get(`k${at}`)
+        for (let at = 0; at < 4; at++) tx.put(`done${at}`, `${reads}`)
       },
       { ifHeld },
     )
-  await readAndWrite(3)
-  await expect(readAndWrite(4)).rejects.toMatchObject({ code: 'too-many-operations' })
-  expect(await server.client.get('done')).toBe('3')
+  await readAndWrite(2)
+  await expect(readAndWrite(3)).rejects.toMatchObject({
+    code: 'too-many-operations',
+    message: expect.stringContaining('ifHeld counts as two reads'),
+  })
+  expect([await server.client.get('done0'), ifHeld.lost.aborted]).toEqual(['2', false])
 })

@@ -46,6 +46,14 @@ export const exceptions: Readonly<Record<string, readonly Exception[]>> = {
       reason: 'It counts the private keys of a rollout, which now keeps two more for a minute.',
     },
   ],
+  '4d2bd06': [
+    {
+      file: 'client/coordination/lost-writes.slow.test.ts',
+      test: 'ifHeld takes one operation of a transaction',
+      reason:
+        'A deliberate break, with an upgrade step: such a transaction fitted only without half of its fence.',
+    },
+  ],
 }
 
 /** Private source files that are gone, but with which a release's tests make their fixtures. */
