@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import crypto from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect, promisify } from 'node:util'
@@ -8,7 +9,7 @@ import { chunksOf } from '../archive/target/target-contract.js'
 import { testCredentials } from '../support/s3-variables.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
-import { fail, mockServer, type Respond, stall, succeed } from './mock-server.js'
+import { fail, type MockRequest, mockServer, type Respond, stall, succeed } from './mock-server.js'
 
 async function open(idleTimeoutMs = 20_000) {
   const target = await S3Target.open(
@@ -194,6 +195,72 @@ describe('a multipart upload is aborted', () => {
     expect([await upload, read]).toEqual([controller.signal.reason, 5])
     expect(requests.at(-1)).toMatchObject(aborted)
   })
+})
+
+describe('a bucket in another region', () => {
+  const redirect =
+    (region: string, status = 301, code = 'PermanentRedirect'): Respond =>
+    (response, request) =>
+      fail(status, code)(response.setHeader('x-amz-bucket-region', region), request)
+  const regionsOf = (requests: readonly MockRequest[]) =>
+    requests.map(({ headers }) => headers.authorization?.split('/')[2])
+
+  test.each([
+    [301, 'PermanentRedirect'],
+    [307, 'TemporaryRedirect'],
+    [400, 'AuthorizationHeaderMalformed'],
+    [400, 'IllegalLocationConstraintException'],
+  ])('is found once after %i %s, and a denial does not lose it', async (status, code) => {
+    const { requests } = await mockServer(
+      redirect('eu-west-3', status, code),
+      succeed(),
+      fail(403, 'AccessDenied'),
+      succeed(),
+    )
+    const target = await open()
+    await target.put('a', Buffer.of(1))
+    await expect(target.delete('a')).rejects.toThrow('access denied')
+    await target.get('a')
+    expect(regionsOf(requests)).toEqual(['us-east-1', 'eu-west-3', 'eu-west-3', 'eu-west-3'])
+  })
+
+  test.each([
+    ['a second redirect', redirect('eu-west-3'), 2],
+    ['an invalid region', redirect('not/a.region'), 1],
+    ['the region in another error', redirect('eu-west-3', 404, 'NoSuchKey'), 1],
+  ])('%s is not followed', async (_, respond, count) => {
+    const { requests } = await mockServer(respond)
+    await failureOf((await open()).get('a'))
+    expect(requests).toHaveLength(count)
+  })
+})
+
+test.each([0, 1] as const)('uploads have a checksum for Object Lock (FIPS: %i)', async (fips) => {
+  const { requests } = await mockServer(
+    succeed(),
+    created,
+    succeed('<CompleteMultipartUploadResult></CompleteMultipartUploadResult>'),
+  )
+  const mode = vi.spyOn(crypto, 'getFips').mockReturnValue(fips)
+  onTestFinished(() => mode.mockRestore())
+  const target = await open()
+  await target.put('single', Buffer.from('abc'))
+  await target.put('multipart', Buffer.from('abcdef'))
+  const [whole, start, first, second, end] = requests
+  const digestOf = (body: string) => crypto.hash(fips ? 'sha256' : 'md5', body, 'base64')
+  for (const { headers, body } of [whole, first, second]) {
+    expect([
+      headers['content-md5'],
+      headers['x-amz-sdk-checksum-algorithm'],
+      headers['x-amz-checksum-sha256'],
+    ]).toEqual(
+      fips ? [undefined, 'SHA256', digestOf(body)] : [digestOf(body), undefined, undefined],
+    )
+  }
+  expect(start.headers['x-amz-checksum-algorithm']).toBe(fips ? 'SHA256' : undefined)
+  expect(end.body.match(/(?<=<ChecksumSHA256>)[^<]+/g)).toEqual(
+    fips ? ['abcd', 'ef'].map(digestOf) : null,
+  )
 })
 
 describe('server-side encryption', () => {

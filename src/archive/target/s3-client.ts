@@ -1,6 +1,7 @@
 import type { S3Client, S3ClientConfig } from '@aws-sdk/client-s3'
 import { configurationError } from '../../base/errors/errors.js'
 import { parseUrl } from '../../base/network/url.js'
+import { bucketRegionOf } from './s3-errors.js'
 import type { S3Sdk } from './s3-sdk.js'
 
 /** Holds the SDK's client, which keeps credentials that have no expiry for as long as it lives. */
@@ -10,6 +11,8 @@ export class S3Connection {
   readonly #sdk: S3Sdk
   readonly #config: S3ClientConfig
   #client: S3Client
+  /** Set once the server has named the bucket's region. */
+  #bucketRegion: string | undefined
   #reloading: Promise<void> | undefined
 
   constructor(sdk: S3Sdk, config: S3ClientConfig, server: string | undefined) {
@@ -38,6 +41,20 @@ export class S3Connection {
     return after !== undefined && after !== before
   }
 
+  /**
+   * Sends all further requests to the region that a redirect names, which the SDK would forget after
+   * each request. Returns whether the error is such a redirect.
+   */
+  followRedirect(error: unknown): boolean {
+    const region = bucketRegionOf(error)
+    if (region === undefined || !regionPattern.test(region)) return false
+    if (region !== this.#bucketRegion) {
+      this.#bucketRegion = region
+      this.#client = this.#inBucketRegion(this.#client)
+    }
+    return true
+  }
+
   /** Closes all sockets, and keeps a pending request for credentials from opening another. */
   close(): void {
     const { requestHandler } = this.#client.config
@@ -49,11 +66,20 @@ export class S3Connection {
   async #replaceClient(): Promise<void> {
     const { requestHandler } = this.#client.config
     const client = createQuietly(this.#sdk, { ...this.#config, requestHandler })
-    if ((await credentialsOf(client)) !== undefined) this.#client = client
+    if ((await credentialsOf(client)) !== undefined) this.#client = this.#inBucketRegion(client)
+  }
+
+  /** Credentials still come from the configured region, whose STS may be the only one in reach. */
+  #inBucketRegion(client: S3Client): S3Client {
+    const region = this.#bucketRegion
+    if (region === undefined) return client
+    const { requestHandler, credentials } = client.config
+    return createQuietly(this.#sdk, { ...this.#config, region, requestHandler, credentials })
   }
 }
 
 const defaultAttempts = 5
+const regionPattern = /^[a-z\d][a-z\d-]{0,62}$/i
 const ignore = () => {}
 /** The SDK falls back to the console unless it has a logger. */
 const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore }
@@ -70,7 +96,7 @@ export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3
   const searchRegion = () => (isSelfContained ? '' : defaults.region().catch(() => ''))
   // Most other stores ignore the region, and AWS redirects to the right one.
   const region = env.AWS_REGION || env.AWS_DEFAULT_REGION || (await searchRegion()) || 'us-east-1'
-  if (!/^[a-z\d][a-z\d-]{0,62}$/i.test(region)) {
+  if (!regionPattern.test(region)) {
     throw configurationError('invalid AWS region: expected a name such as us-east-1')
   }
   const attempts = Number(env.AWS_MAX_ATTEMPTS || defaultAttempts)
@@ -80,10 +106,9 @@ export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3
   const config: S3ClientConfig = {
     ...providerOptions,
     region,
-    followRegionRedirects: true,
     forcePathStyle: endpoint !== undefined,
     maxAttempts: attempts,
-    // Many stores reject the newer checksums. Uploads carry Content-MD5 instead.
+    // Many stores reject the newer checksums. Uploads bring their own, which is normally Content-MD5.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,

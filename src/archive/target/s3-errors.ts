@@ -13,6 +13,7 @@ interface SdkError {
   readonly code?: string
   readonly syscall?: string
   readonly $metadata?: { readonly httpStatusCode?: number }
+  readonly $response?: { readonly headers?: Readonly<Record<string, string>> }
 }
 
 /** A failure that the SDK does not notice. Its message is our own, and safe to print. */
@@ -48,6 +49,15 @@ const known = new Map<string, readonly [ErrorCode, string]>([
 
 export function statusOf(error: unknown): number | undefined {
   return (error as SdkError | undefined)?.$metadata?.httpStatusCode
+}
+
+/** The region that a response names, if it rejects the request for going to another. */
+export function bucketRegionOf(error: unknown): string | undefined {
+  const { name = '', $response } = (error ?? {}) as SdkError
+  const isRedirect =
+    [301, 307].includes(statusOf(error) ?? 0) ||
+    ['AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'].includes(name)
+  return isRedirect ? $response?.headers?.['x-amz-bucket-region'] : undefined
 }
 
 /** Whether a policy rejected the request, as opposed to its credentials being invalid. */

@@ -1,4 +1,3 @@
-import { createHash, getFips } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import type { CompletedPart, GetObjectCommandOutput, S3Client } from '@aws-sdk/client-s3'
 import {
@@ -9,6 +8,7 @@ import {
 } from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemClock, withDeadline } from '../../base/time/clock.js'
+import { checksumAlgorithm, checksumOf } from './s3-checksum.js'
 import { connectToS3, type S3Connection } from './s3-client.js'
 import { readEncryption, type S3Encryption } from './s3-encryption.js'
 import { describeS3Failure, isAccessDenied, statusOf, TransferError } from './s3-errors.js'
@@ -80,7 +80,11 @@ export class S3Target implements Target {
     }
     const sdk = this.#sdk
     const object = this.#object(name)
-    const create = new sdk.CreateMultipartUploadCommand({ ...object, ...this.#encryption })
+    const create = new sdk.CreateMultipartUploadCommand({
+      ...object,
+      ...this.#encryption,
+      ChecksumAlgorithm: checksumAlgorithm(),
+    })
     const parts: CompletedPart[] = []
     let UploadId: string | undefined
     try {
@@ -91,13 +95,13 @@ export class S3Target implements Target {
           required((await client.send(create, options)).UploadId),
         )
         const PartNumber = parts.length + 1
-        const input = { ...object, UploadId, PartNumber, ...bodyOf(bytes) }
+        const input = { ...object, UploadId, PartNumber, Body: bytes, ...checksumOf(bytes) }
         const ETag = await this.#request(operation, async (client, options) => {
           if (PartNumber > maxParts)
             throw new TransferError(`it exceeds ${maxParts} parts of ${this.#partBytes} bytes`)
           return required((await client.send(new sdk.UploadPartCommand(input), options)).ETag)
         })
-        parts.push({ PartNumber, ETag })
+        parts.push({ PartNumber, ETag, ChecksumSHA256: input.ChecksumSHA256 })
       }
       const input = { ...object, UploadId, MultipartUpload: { Parts: parts } }
       await this.#request(operation, (client, options) =>
@@ -223,7 +227,8 @@ export class S3Target implements Target {
     const command = new this.#sdk.PutObjectCommand({
       ...this.#object(operation.name),
       ...this.#encryption,
-      ...bodyOf(bytes),
+      Body: bytes,
+      ...checksumOf(bytes),
     })
     await this.#request(operation, async (client, options) =>
       required((await client.send(command, options)).ETag),
@@ -263,8 +268,8 @@ export class S3Target implements Target {
   }
 
   /**
-   * Repeats a denied request once if the credentials have been rotated. Rejects as soon as the signal
-   * aborts, even while the SDK waits for credentials or a retry.
+   * Repeats a request once if it is redirected, and once if it is denied and the credentials have been
+   * rotated. Rejects as soon as the signal aborts, even while the SDK waits for credentials or a retry.
    */
   #request<T>(
     operation: Operation,
@@ -273,7 +278,7 @@ export class S3Target implements Target {
     return withLinkedSource(operation.signal, async (source) => {
       if (source.aborted) throw source.reason
       const abortSignal = toAbortSignal(source)
-      for (let isRepeat = false; ; isRepeat = true) {
+      for (let isRedirected = false, isReloaded = false; ; ) {
         const { client } = this.#connection
         await abortable(client.config.credentials(), source).catch((error: unknown) => {
           throw this.#failure(operation, error, 'cannot get AWS credentials')
@@ -281,8 +286,13 @@ export class S3Target implements Target {
         try {
           return await abortable(send(client, { abortSignal }), source)
         } catch (error) {
+          if (!isRedirected && this.#connection.followRedirect(error)) {
+            isRedirected = true
+            continue
+          }
           const failure = this.#failure(operation, error)
-          if (isRepeat || !hasCode(failure, 'backup-denied')) throw failure
+          if (isReloaded || !hasCode(failure, 'backup-denied')) throw failure
+          isReloaded = true
           if (!(await abortable(this.#connection.reloadCredentials(client), source))) throw failure
         }
       }
@@ -313,13 +323,6 @@ export class S3Target implements Target {
 function required<T>(field: T | undefined): T {
   if (field !== undefined) return field
   throw new TransferError('the response is not from an S3 server; check AWS_ENDPOINT_URL')
-}
-
-function bodyOf(Body: Uint8Array): { Body: Uint8Array; ContentMD5?: string } {
-  // The signature covers the body too, but buckets with Object Lock require a checksum.
-  return getFips()
-    ? { Body }
-    : { Body, ContentMD5: createHash('md5').update(Body).digest('base64') }
 }
 
 /** Yields at least one part. All parts share one buffer. */
