@@ -55,6 +55,7 @@ import {
   checkRange,
   checkTxn,
   onlySerializableReads,
+  onlySingleKeys,
 } from './kv/request-checks.js'
 import { PinningReader } from './kv/revision-reader.js'
 import type { LeaseService } from './lease/lease-service.js'
@@ -165,10 +166,9 @@ export class ReplicatedStore implements Store {
     if (!request.serializable) await this.#parts.node.readIndex(options)
     const { reads, clock } = this.#parts
     if (options.timing !== undefined) options.timing.readableMs = clock.nowMs()
+    const read = (share: ByteShare) => this.#readRange(request, share, options)
     const isPoint = request.rangeEnd.length === 0
-    const turn = isPoint ? undefined : reads.turn(options)
-    if (turn !== undefined) await turn
-    const response = reads.run((share) => this.#readRange(request, share, options), options)
+    const response = isPoint ? reads.run(read, options) : reads.scan(read, options)
     return isPromise(response) ? await response : response
   }
 
@@ -579,7 +579,9 @@ export class ReplicatedStore implements Store {
     const { state, reads, headers, clock } = this.#parts
     if (options.timing !== undefined) options.timing.readableMs = clock.nowMs()
     const read = (share: ByteShare) => state.readsOf(options.caller).readTxn(txn, share)
-    const response = await reads.run(read, options)
+    const response = await (onlySingleKeys(txn)
+      ? reads.run(read, options)
+      : reads.scan(read, options))
     this.operations.transactionDone(response)
     return headers.complete(response)
   }

@@ -17,9 +17,11 @@ import {
   permissionsForRange,
   type RevisionTimes,
 } from '../mvcc/index.js'
+import type { ReadTurns } from '../mvcc/steps.js'
 import type { CallerOptions } from '../store.js'
+import type { ReadBudget } from './read-budget.js'
 
-type HistoryListParts = Pick<StoreContext, 'state' | 'proposer' | 'nextTurn'>
+type HistoryListParts = Pick<StoreContext, 'state' | 'proposer'> & { readonly reads: ReadBudget }
 
 const defaultChanges = 100
 const maxChanges = 1000
@@ -81,6 +83,7 @@ export class HistoryList {
   readonly #parts: HistoryListParts
   readonly #request: ListHistoryRequest
   readonly #options: CallerOptions
+  readonly #turns: ReadTurns
   readonly #paging: Paging
   readonly #infoOf: (revision: number, key: Buffer) => RevisionInfo
   readonly #events: Event[] = []
@@ -100,6 +103,7 @@ export class HistoryList {
     this.#parts = parts
     this.#request = request
     this.#options = options
+    this.#turns = parts.reads.turnsOf(options)
     this.#paging = paging
     this.#infoOf = infoOf
   }
@@ -129,7 +133,7 @@ export class HistoryList {
       last = this.#parts.state.keyValues.gaps.lastWritten(this.#add(slice))
       if (slice.stoppedAt > 0) return this.#response(slice.first, slice.stoppedAt)
       window = Math.min(2 * window, maxWindow)
-      await this.#parts.nextTurn()
+      await this.#turns.pause()
     }
     return this.#response(last >= span.first ? last + 1 : 0, 0)
   }
@@ -241,7 +245,7 @@ export class HistoryList {
     const range = { keys, fromSub, toRevision: last, includesCompacted: isResumable, visit }
     for (let fromRevision = first; fromRevision <= last; ) {
       keyValues.auth.require(caller, ...permissionsForRange(request))
-      await keyValues.scan({ ...range, fromRevision, skipsLeased: request.skipLeased })
+      await keyValues.scan({ ...range, fromRevision, skipsLeased: request.skipLeased }, this.#turns)
       // A scan stops early when it truncates a revision.
       if (!current?.isTruncated || current.info.revision < fromRevision) break
       fromRevision = Math.max(current.info.revision + 1, keyValues.compactedRevision)

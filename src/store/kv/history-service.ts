@@ -82,16 +82,17 @@ export class HistoryService implements StoreHistory {
       throw new MetastoreError('request-too-large', message)
     }
     for (const key of keys) checkKey(key)
-    const { state, node, headers, nextTurn } = this.#parts
+    const { state, node, headers, reads } = this.#parts
     const { caller } = options
     await node.readIndex(options)
     state.keyValues.auth.require(caller, 'user')
+    const { pause } = reads.turnsOf(options)
     const infos: RevisionInfo[] = []
     for (const key of keys) {
+      if (infos.length % keysPerTurn === 0) await pause()
       const request = RangeRequest.create({ key, keysOnly: true })
       const [live] = (await state.readsOf(caller).range(request)).keyValues
       infos.push(live ? this.#infoOf(live.modRevision, key, caller) : RevisionInfo.create())
-      if (infos.length % keysPerTurn === 0) await nextTurn()
     }
     return KeyInfoResponse.create({ header: headers.now(), infos })
   }

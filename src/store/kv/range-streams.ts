@@ -51,9 +51,12 @@ export class RangeStreams {
     }
   }
 
-  async #next(stream: OpenStream, { signal }: CallerOptions): Promise<RangeResponse> {
+  async #next(stream: OpenStream, options: CallerOptions): Promise<RangeResponse> {
+    const { signal } = options
     await stream.settled
     for (;;) {
+      const turn = this.#parts.reads.turn(options)
+      if (turn !== undefined) await turn
       if (signal?.aborted) throw readCanceledError(signal.reason)
       if (this.#closed) throw new MetastoreError('server-stopped')
       const fairBytes = this.#parts.budget.responses.medium.capacity / 4 / this.#openCount

@@ -1,17 +1,17 @@
-import { type Claimant, type Waiter, waitInQueue } from '../../base/budgets/fair-budget.js'
-import { FairQueue, programClient } from '../../base/budgets/fair-queue.js'
+import type { Claimant } from '../../base/budgets/fair-budget.js'
 import { Reservation, type ResponseMemory } from '../../base/budgets/response-memory.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { isPromise } from '../../base/runtime/realm.js'
-import type { Clock } from '../../base/time/clock.js'
 import type { ByteShare } from '../mvcc/reads/byte-budget.js'
+import type { ReadTurns } from '../mvcc/steps.js'
+import { ScanTurns } from './scan-turns.js'
 
 /** A read up to this size costs no more than its request, and reserves nothing. */
 const freeReadBytes = 4 * 1024
 /** Covers a page of history and the part of the history that is being filtered for it. */
 const pageBytes = 8 * 1024 * 1024
 
-/** After a response of this size is served from memory, reads pause to let other requests run. */
+/** After a response of this size is served from memory, scans rest for as long as it took. */
 const largeResponseBytes = 1024 * 1024
 /** Approximate throughput of reading, encoding and sending. */
 const bytesPerMs = 1024 * 1024
@@ -24,13 +24,15 @@ type Read<T> = (share: ByteShare) => T | Promise<T>
  */
 export class ReadShare implements ByteShare {
   expect: ((bytes: number) => void) | undefined
+  readonly turns: ReadTurns
   readonly #memory: ResponseMemory
   readonly #claimant: Claimant | undefined
   /** Most reads are too small to need one. */
   #room: Reservation | undefined
   #sizeBytes = 0
 
-  constructor(memory: ResponseMemory, claimant: Claimant | undefined) {
+  constructor(memory: ResponseMemory, claimant: Claimant | undefined, turns: ReadTurns) {
+    this.turns = turns
     this.#memory = memory
     this.#claimant = claimant
   }
@@ -77,37 +79,34 @@ export class ReadShare implements ByteShare {
   }
 }
 
-/**
- * Runs reads within the member's memory budget, and pauses reads after a large one so that other
- * requests are not starved.
- */
+/** Runs reads within the member's memory budget, and scans in their client's turn. */
 export class ReadBudget {
   readonly #memory: ResponseMemory
-  readonly #clock: Clock
   readonly #nextTurn: () => Promise<void>
-  /** Whether reads are paused after a large response. */
-  #rests = false
-  /** Paused reads. Their cost is in bytes. */
-  readonly #waiting = new FairQueue<Waiter>()
+  readonly #scans: ScanTurns
   /** The shares of responses that the host encodes in this event loop turn. */
   #encoding: ReadShare[] = []
 
   /** `nextTurn` yields to the event loop. */
   constructor(memory: ResponseMemory, nextTurn: () => Promise<void>) {
     this.#memory = memory
-    this.#clock = memory.clock
+    this.#scans = new ScanTurns(memory.clock, nextTurn)
     this.#nextTurn = nextTurn
   }
 
-  /** Await this before a multi-key read. Returns undefined if the read can start immediately. */
-  turn(claimant?: Claimant): Promise<void> | undefined {
-    if (!this.#rests && this.#waiting.size === 0) return undefined
-    return waitInQueue(this.#waiting, freeReadBytes, claimant ?? {})
+  /** See {@link ScanTurns.start}. {@link scan} and {@link page} wait for this themselves. */
+  turn(claimant: Claimant): Promise<void> | undefined {
+    return this.#scans.start(claimant)
+  }
+
+  /** For a scan that has no share. */
+  turnsOf(claimant: Claimant): ReadTurns {
+    return this.#scans.of(claimant)
   }
 
   /** Returns a share for a read that spans several responses. The caller must release it. */
   share(claimant: Claimant | undefined): ReadShare {
-    return new ReadShare(this.#memory, claimant)
+    return new ReadShare(this.#memory, claimant, this.#scans.of(claimant ?? {}))
   }
 
   /**
@@ -119,12 +118,19 @@ export class ReadBudget {
     return this.#attempt(read, this.share(claimant), claimant)
   }
 
-  /** Runs a read whose response has a bounded size. */
-  async page<T>(read: () => Promise<T>, claimant: Claimant | undefined): Promise<T> {
+  /** Like {@link run}, for a read that may cover several keys. */
+  scan<T>(read: Read<T>, claimant: Claimant): T | Promise<T> {
+    const turn = this.turn(claimant)
+    return turn === undefined ? this.run(read, claimant) : turn.then(() => this.run(read, claimant))
+  }
+
+  /** Runs a scan whose response has a bounded size. */
+  async page<T>(read: () => Promise<T>, claimant: Claimant): Promise<T> {
     const reservation = new Reservation(this.#memory, claimant)
     await reservation.reserve(Math.min(pageBytes, this.#memory.maxResponseBytes))
     try {
-      return await read()
+      const turn = this.turn(claimant)
+      return await (turn === undefined ? read() : turn.then(read))
     } finally {
       void this.#nextTurn().then(() => reservation.release())
     }
@@ -143,7 +149,8 @@ export class ReadBudget {
         (error) => this.#retry(error, read, share, claimant),
       )
     }
-    if (share.sizeBytes >= largeResponseBytes) this.#restAfter(share.sizeBytes, claimant)
+    const { sizeBytes } = share
+    if (sizeBytes >= largeResponseBytes) this.#scans.rest(sizeBytes / bytesPerMs, claimant ?? {})
     return this.#finish(result, share)
   }
 
@@ -172,26 +179,5 @@ export class ReadBudget {
     const shares = this.#encoding
     this.#encoding = []
     for (const share of shares) share.release()
-  }
-
-  /** The pause after a large read equals the estimated time to read and send it. */
-  #restAfter(bytes: number, claimant: Claimant | undefined): void {
-    this.#waiting.charge(claimant?.client ?? programClient, bytes)
-    if (this.#rests) return
-    this.#rests = true
-    this.#clock.schedule(bytes / bytesPerMs, () => {
-      this.#rests = false
-      void this.#admit()
-    })
-  }
-
-  /** Admits one read per event loop turn, until another large read pauses them again. */
-  async #admit(): Promise<void> {
-    while (!this.#rests) {
-      const waiter = this.#waiting.shift()
-      if (waiter === undefined) return
-      waiter.admit()
-      await this.#nextTurn()
-    }
   }
 }

@@ -103,6 +103,13 @@ export function onlySerializableReads({ success, failure }: TxnRequest): boolean
   return hasRange && success.every(isSerializable) && failure.every(isSerializable)
 }
 
+/** Whether a read-only transaction compares and reads only single keys. */
+export function onlySingleKeys({ compare, success, failure }: TxnRequest): boolean {
+  const isSingle = (operation: RequestOp): boolean => operation.requestRange?.rangeEnd.length === 0
+  const comparesSingle = compare.every(({ rangeEnd }) => rangeEnd.length === 0)
+  return comparesSingle && success.every(isSingle) && failure.every(isSingle)
+}
+
 interface Touched {
   readonly puts: Set<ByteString>
   readonly deletes: KeySet

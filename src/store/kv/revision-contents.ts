@@ -12,6 +12,7 @@ import {
   revisionTooLarge,
   singleKey,
 } from '../mvcc/index.js'
+import type { ReadTurns } from '../mvcc/steps.js'
 import type { CallerOptions } from '../store.js'
 import { checkRevision, type RollbackParts } from './rollbacks.js'
 
@@ -23,12 +24,16 @@ export async function readRevisionContents(
 ): Promise<RevisionResponse> {
   checkRevision('revision', revision, 1)
   await node.readIndex(options)
-  await reads.turn(options)
-  return reads.run(async (share) => {
+  return reads.scan(async (share) => {
     const { keyValues } = state
     keyValues.auth.require(options.caller, 'user')
     requireUndoable(revision, keyValues)
-    const { keys, isComplete } = await scanKeys(keyValues, revision, options)
+    const { keys, isComplete } = await scanKeys(
+      keyValues,
+      revision,
+      options,
+      reads.turnsOf(options),
+    )
     if (!keys.every((key) => keyValues.auth.mayRead(options.caller, singleKey(key)))) {
       const detail = `revision ${revision} changed keys that this user cannot read`
       const message = `${errorCatalogue['permission-denied'].message}: ${detail}`
@@ -47,6 +52,7 @@ async function scanKeys(
   keyValues: RollbackParts['state']['keyValues'],
   revision: number,
   { signal }: CallerOptions,
+  turns: ReadTurns,
 ): Promise<{ keys: ByteString[]; isComplete: boolean }> {
   const keys = new Set<ByteString>()
   let bytes = 0
@@ -57,6 +63,6 @@ async function scanKeys(
     bytes += kv.key.length + kv.value.length
     return fits()
   }
-  await keyValues.scan({ fromRevision: revision, toRevision: revision, visit })
+  await keyValues.scan({ fromRevision: revision, toRevision: revision, visit }, turns)
   return { keys: [...keys], isComplete: fits() }
 }

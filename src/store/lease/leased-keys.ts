@@ -1,8 +1,8 @@
-import { readCanceledError } from '../../base/async/cancel-signal.js'
 import { type Caller, program } from '../../base/caller.js'
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
+import type { ReadBudget } from '../kv/read-budget.js'
 import { singleKey } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 
@@ -11,19 +11,23 @@ const maxKeysOfLease = 20
 const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
 
+type LeasedParts = Pick<StoreContext, 'state' | 'node' | 'headers'> & { readonly reads: ReadBudget }
+
 /** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
 export async function readLeased(
-  { state, node, headers, nextTurn }: Pick<StoreContext, 'state' | 'node' | 'headers' | 'nextTurn'>,
+  { state, node, headers, reads }: LeasedParts,
   limit: number,
   options: CallerOptions,
 ): Promise<LeasedResponse> {
-  const { caller, signal } = options
+  const { caller } = options
+  const { pause } = reads.turnsOf(options)
   await node.readIndex(options)
   state.keyValues.auth.require(caller, 'user')
   const leases: LeasedKeys[] = []
   const queues = new Set<string>()
   let count = 0
   let seen = 0
+  await pause()
   for (const lease of state.keyValues.leases.ids()) {
     const attached = await state.betweenEntries(() => state.readsOf(program).attachedKeys(lease))
     const keys = visibleKeys(state, caller, attached)
@@ -36,8 +40,7 @@ export async function readLeased(
     seen += 1 + attached.length
     if (seen < seenPerTurn) continue
     seen = 0
-    await nextTurn()
-    if (signal?.aborted) throw readCanceledError(signal.reason)
+    await pause()
   }
   return LeasedResponse.create({
     header: headers.now(),

@@ -60,7 +60,7 @@ import {
   receiveState,
 } from './snapshot.js'
 import { type Usage, usageAt } from './space.js'
-import type { Pause, Steps } from './steps.js'
+import type { Pause, ReadTurns, Steps } from './steps.js'
 import {
   type AppliedMeta,
   readStoredState,
@@ -369,11 +369,10 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   }
 
   /** See {@link scanHistory}. */
-  scan(scan: HistoryScan): Promise<void> {
+  scan(scan: HistoryScan, turns?: ReadTurns): Promise<void> {
     const { compactedRevision } = this.#committed
-    return this.#withReader(compactedRevision, (reader) =>
-      scanHistory(reader, compactedRevision, scan),
-    )
+    const work = (reader: CommittedReader) => scanHistory(reader, compactedRevision, scan)
+    return this.#withReader(compactedRevision, work, turns)
   }
 
   /**
@@ -486,10 +485,10 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   }
 
   #reader(share?: ByteShare): CommittedReader {
-    return this.#readerOf(this.#committed.compactedRevision, share)
+    return this.#readerOf(this.#committed.compactedRevision, share, share?.turns)
   }
 
-  #readerOf(compactedRevision: number, share?: ByteShare): CommittedReader {
+  #readerOf(compactedRevision: number, share?: ByteShare, turns?: ReadTurns): CommittedReader {
     const parts = {
       engine: this.#engine,
       index: this.#index,
@@ -498,14 +497,15 @@ export class KeyValueState implements KeyHistory, SweepTarget {
       pause: this.#pause,
       keysPerTurn: this.#keysPerTurn,
     }
-    return new CommittedReader(parts, compactedRevision, share)
+    return new CommittedReader(parts, compactedRevision, share, turns)
   }
 
   async #withReader<Result>(
     compactedRevision: number,
     work: (reader: CommittedReader) => Promise<Result>,
+    turns?: ReadTurns,
   ): Promise<Result> {
-    const reader = this.#readerOf(compactedRevision)
+    const reader = this.#readerOf(compactedRevision, undefined, turns)
     try {
       return await work(reader)
     } finally {

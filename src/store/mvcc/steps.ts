@@ -9,6 +9,13 @@ export type Steps<T> = Generator<Promise<unknown>, T, unknown>
 /** Yields to the event loop. Rejects if the result is no longer needed. */
 export type Pause = () => Promise<void>
 
+/** How one client's read waits for the event loop and the disk. */
+export interface ReadTurns {
+  readonly pause: Pause
+  /** Runs `read`, which fetches a batch of rows, in the client's turn. */
+  load<Rows>(read: () => Rows | Promise<Rows>): Rows | Promise<Rows>
+}
+
 /** Runs the work. Returns a plain value if it did not have to wait, and a promise otherwise. */
 export function runSteps<T>(steps: Steps<T>): T | Promise<T> {
   const first = steps.next()

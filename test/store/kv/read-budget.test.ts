@@ -48,11 +48,11 @@ test('a failed read releases its budget immediately', async () => {
 test('after a large synchronous response, other work gets equal time before the next read', async () => {
   const { clock, budget } = setUp(100 * mebibyte, () => new Promise(setImmediate))
   await budget.run((share) => share.take(mebibyte / 2))
-  expect(budget.turn()).toBe(undefined)
+  expect(budget.turn({})).toBe(undefined)
   await budget.run((share) => share.take(4 * mebibyte))
   const begun: string[] = []
   const read = async (name: string, bytes: number) => {
-    await budget.turn()
+    await budget.turn({})
     begun.push(name)
     await budget.run((share) => share.take(bytes))
   }
@@ -65,5 +65,5 @@ test('after a large synchronous response, other work gets equal time before the 
   await Promise.all(reads)
   expect(begun).toEqual(['large', 'small', 'next'])
   await new Promise(setImmediate)
-  expect(budget.turn()).toBe(undefined)
+  expect(budget.turn({})).toBe(undefined)
 })

@@ -1,4 +1,5 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
+import type { ReadTurns } from '../steps.js'
 
 /** Counts the memory of a read, which learns its size as it goes. */
 export interface ByteShare {
@@ -6,6 +7,8 @@ export interface ByteShare {
   take(bytes: number): void
   /** Set after a failed {@link take} if it helps to know how much more the read would have taken. */
   readonly expect?: ((bytes: number) => void) | undefined
+  /** Set if the read is a client's, which takes turns with other clients. */
+  readonly turns?: ReadTurns
 }
 
 /** A share with a fixed limit. */

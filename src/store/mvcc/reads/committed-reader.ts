@@ -3,7 +3,7 @@ import type { MetastoreError } from '../../../base/errors/errors.js'
 import type { Engine, EngineView } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { RowCache } from '../rows/row-cache.js'
-import { type Pause, runSteps, type Steps } from '../steps.js'
+import { type Pause, type ReadTurns, runSteps, type Steps } from '../steps.js'
 import type { ByteShare } from './byte-budget.js'
 import type { KeyReader } from './key-reader.js'
 import type { OpenReads } from './open-reads.js'
@@ -26,15 +26,22 @@ export class CommittedReader implements KeyReader {
   share: ByteShare | undefined
   readonly #engine: Engine
   readonly #reads: OpenReads
+  readonly #turns: ReadTurns | undefined
   /** The oldest readable revision. */
   readonly #compactedRevision: number
   #view: EngineView | undefined
   #release: (() => void) | undefined
 
-  constructor(parts: CommittedReaderParts, compactedRevision: number, share?: ByteShare) {
+  constructor(
+    parts: CommittedReaderParts,
+    compactedRevision: number,
+    share?: ByteShare,
+    turns?: ReadTurns,
+  ) {
     this.index = parts.index
     this.cache = parts.cache
-    this.pause = parts.pause
+    this.pause = turns?.pause ?? parts.pause
+    this.#turns = turns
     this.keysPerTurn = parts.keysPerTurn
     this.share = share
     this.#engine = parts.engine
@@ -47,7 +54,8 @@ export class CommittedReader implements KeyReader {
   }
 
   getMany(rows: readonly ByteString[]): ReturnType<EngineView['getMany']> {
-    return this.hold().getMany(rows)
+    const view = this.hold()
+    return this.#turns?.load(() => view.getMany(rows)) ?? view.getMany(rows)
   }
 
   reportCorruption(error: MetastoreError): void {
