@@ -1,10 +1,13 @@
 export { BoundedReader, type ReadBounds } from './bounded-reader.js'
 export { rollbackOf } from './commands.js'
+export { EncodedDeleteRangeResponse } from './encoded-delete-response.js'
 export {
   EncodedKeyValues,
   EncodedRangeResponse,
   EncodingRangeResponse,
+  encodeKeyValues,
   KeyValueFieldWriter,
+  keyValuesIn,
 } from './encoded-range-response.js'
 export { Event } from './event.js'
 export * from './generated/authpb-auth.js'
@@ -32,6 +35,7 @@ export * from './generated/v3lockpb-lock.js'
 export { KeyValue, type KeyValueFields } from './key-value.js'
 export type { MessageCodec } from './message-codec.js'
 export { Reader } from './reader.js'
+export { EncodingDeleteRangeResponse, EncodingTxnResponse } from './response-parts.js'
 export {
   encodeSharedParts,
   SharedEvents,

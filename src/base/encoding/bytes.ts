@@ -64,7 +64,10 @@ export interface Codec<T> {
   readonly name: string
   /** Returns the canonical encoding. The caller owns the buffer. */
   encode(message: T): Buffer
-  /** Encodes into immutable parts, or returns undefined if that has no benefit. */
+  /**
+   * Encodes into immutable parts, or returns undefined if that has no benefit. A part holds whole
+   * fields of one message. It may end with the tag and length of a nested message, whose parts follow.
+   */
   encodeParts?(message: T): readonly Buffer[] | undefined
   /**
    * Decodes a complete message. `bytes` fields of the result are views into the input, not copies.

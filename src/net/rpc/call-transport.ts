@@ -24,8 +24,8 @@ export interface CallTransport extends Sender {
   sendMessageParts(parts: readonly Buffer[]): number
   /**
    * Sends the next chunk of a unary call's message of `messageBytes`. Without a prefix, the transport
-   * converts the message, so each chunk must have whole fields. It then gets the whole series twice,
-   * because it may have to announce the converted size before it sends anything.
+   * converts the message, so each chunk must be like a part of `Codec.encodeParts`. It then gets the
+   * whole series twice, because it may have to announce the converted size before it sends anything.
    */
   sendChunk?(chunk: Buffer, messageBytes: number): number
   /** Ends the call. Called once, after all messages. */

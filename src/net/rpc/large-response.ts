@@ -11,7 +11,7 @@ export const chunkBytes = 64 * 1024
 /** A fast reader is done by then, and never causes a second read. */
 const evictAfterMs = 1000
 
-/** Consecutive whole fields of an encoded message. */
+/** A piece of an encoded message, cut like a part of `Codec.encodeParts`. */
 export interface Segment {
   readonly sizeBytes: number
   bytes: Buffer | undefined

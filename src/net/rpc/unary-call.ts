@@ -149,7 +149,7 @@ export class UnaryCall extends ServerCall {
     const isConverted = !transport.prefixBytes
     const savesMemory = memory.isScarce && method.segment !== undefined && !isConverted
     if (sizeBytes <= (savesMemory ? minChunkedBytes : mediumResponseBytes)) return false
-    if (method.segment === undefined && isConverted) return false
+    if (method.segment === undefined && isConverted && parts.length === 1) return false
     const message = method.segment?.(this.#request, response, parts) ?? {
       segments: parts.map((bytes) => ({ sizeBytes: bytes.length, bytes })),
     }

@@ -1,7 +1,12 @@
 import type { Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
 import { KvService } from '../../../wire/generated/services.js'
-import { EncodingRangeResponse, RangeStreamResponse } from '../../../wire/index.js'
+import {
+  EncodingDeleteRangeResponse,
+  EncodingRangeResponse,
+  EncodingTxnResponse,
+  RangeStreamResponse,
+} from '../../../wire/index.js'
 import { storeRoute, streamingRoute } from '../call-options.js'
 import { segmentRange } from './range-segments.js'
 
@@ -28,8 +33,13 @@ export function kvRoutes(store: Store): Route[] {
       },
     ),
     storeRoute(KvService.put, (request, options) => store.put(request, options)),
-    storeRoute(KvService.deleteRange, (request, options) => store.deleteRange(request, options)),
-    storeRoute(KvService.txn, (request, options) => store.txn(request, options)),
+    storeRoute(
+      { ...KvService.deleteRange, response: EncodingDeleteRangeResponse },
+      (request, options) => store.deleteRange(request, options),
+    ),
+    storeRoute({ ...KvService.txn, response: EncodingTxnResponse }, (request, options) =>
+      store.txn(request, options),
+    ),
     storeRoute(KvService.compact, (request, options) => store.compact(request, options)),
   ]
 }

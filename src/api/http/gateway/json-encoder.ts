@@ -18,12 +18,13 @@ export const chunkLength = 64 * 1024
 const sliceBytes = (chunkLength / 4) * 3
 
 const lengthDelimited = 2
+const maxLengthBytes = 5
 
 /** A message that is being converted. */
 interface Frame {
   readonly fields: FieldTable
-  /** The parts after `bytes`. Each holds whole fields. */
-  readonly parts: Buffer[]
+  /** How much of the message is in later parts. */
+  laterBytes: number
   bytes: Buffer
   reader: Reader
   /** The field that was written last. */
@@ -44,19 +45,25 @@ interface LongValue {
 export class JsonEncoder {
   readonly #form: BytesForm
   readonly #stack: Frame[] = []
+  /** The parts that no frame has taken yet. */
+  readonly #parts: Buffer[]
   #longValue: LongValue | undefined
   #text = ''
   #readBytes = 0
-  #missingBytes: number
 
   /**
    * The message is `parts`, followed by `missingBytes` that are passed to {@link append}. No part may
    * change until it is converted.
    */
   constructor(type: DescMessage, parts: readonly Buffer[], form: BytesForm, missingBytes = 0) {
-    this.#missingBytes = missingBytes
     this.#form = form
-    this.#open(type, parts)
+    const [first = emptyBuffer, ...later] = inOrder(type, parts)
+    this.#parts = later.filter(({ length }) => length > 0)
+    this.#open(
+      type,
+      first,
+      later.reduce((sum, { length }) => sum + length, missingBytes),
+    )
   }
 
   get isDone(): boolean {
@@ -65,15 +72,14 @@ export class JsonEncoder {
 
   /** Whether it needs another part to continue. */
   get isStarved(): boolean {
-    if (this.#missingBytes === 0 || this.#stack.length > 1 || this.#longValue) return false
-    const { parts, reader } = this.#stack[0] as Frame
-    return parts.length === 0 && !reader.more()
+    if (this.#parts.length > 0 || this.#longValue) return false
+    const frame = this.#stack[this.#stack.length - 1]
+    return frame !== undefined && frame.laterBytes > 0 && !frame.reader.more()
   }
 
-  /** `part` must hold whole fields, in ascending order. */
+  /** `part` must be cut like one of `Codec.encodeParts`, with its fields in ascending order. */
   append(part: Buffer): void {
-    this.#missingBytes -= part.length
-    this.#stack[0]?.parts.push(part)
+    this.#parts.push(part)
   }
 
   /** The approximate number of message bytes converted so far. */
@@ -93,12 +99,9 @@ export class JsonEncoder {
     return text
   }
 
-  #open(type: DescMessage, parts: readonly Buffer[]): void {
-    const fields = fieldTable(type)
-    const ordered = isOrdered(fields, parts) ? parts : [reencode(type, parts)]
-    const bytes = ordered[0] ?? emptyBuffer
+  #open(type: DescMessage, bytes: Buffer, laterBytes: number): void {
     const reader = new Reader(bytes)
-    this.#stack.push({ fields, parts: ordered.slice(1), bytes, reader, previous: undefined })
+    this.#stack.push({ fields: fieldTable(type), laterBytes, bytes, reader, previous: undefined })
     this.#text += '{'
   }
 
@@ -107,11 +110,12 @@ export class JsonEncoder {
       this.#readField(frame)
       return
     }
-    const part = frame.parts.shift()
+    const part = frame.laterBytes > 0 ? this.#parts.shift() : undefined
     if (part === undefined) {
       this.#text += frame.previous?.isList ? ']}' : '}'
       this.#stack.pop()
     } else {
+      frame.laterBytes -= part.length
       frame.bytes = part
       frame.reader = new Reader(part)
     }
@@ -124,11 +128,8 @@ export class JsonEncoder {
     const field = frame.fields[tag >>> 3]
     if (field === undefined) reader.skip(tag)
     else if (field.message !== undefined) {
-      const bytes = reader.bytes()
       this.#writeName(frame, field)
-      this.#open(field.message, [bytes])
-      // The nested message counts its own bytes.
-      this.#readBytes -= bytes.length
+      this.#openNested(frame, field.message)
     } else if (field.readNumeric === undefined) this.#readText(frame, field)
     else if ((tag & 7) === lengthDelimited) {
       const outer = reader.enter()
@@ -136,6 +137,20 @@ export class JsonEncoder {
       reader.leave(outer)
     } else this.#writeNumeric(frame, field, field.readNumeric(reader))
     this.#readBytes += reader.offset - start
+  }
+
+  #openNested(frame: Frame, type: DescMessage): void {
+    const laterBytes = frame.laterBytes > 0 ? lengthAtEnd(frame) : undefined
+    if (laterBytes !== undefined) {
+      frame.reader.uint32()
+      frame.laterBytes -= laterBytes
+      this.#open(type, emptyBuffer, laterBytes)
+      return
+    }
+    const bytes = frame.reader.bytes()
+    this.#open(type, inOrder(type, [bytes])[0] as Buffer, 0)
+    // The nested message counts its own bytes.
+    this.#readBytes -= bytes.length
   }
 
   #writeName(frame: Frame, field: Field): void {
@@ -183,6 +198,14 @@ export class JsonEncoder {
   }
 }
 
+/** Returns the length that the reader is at, if nothing follows it in the current part. */
+function lengthAtEnd({ bytes, reader }: Frame): number | undefined {
+  if (bytes.length - reader.offset > maxLengthBytes) return undefined
+  const ahead = new Reader(bytes.subarray(reader.offset))
+  const length = ahead.uint32()
+  return ahead.more() ? undefined : length
+}
+
 /** Returns the contents of a JSON string. */
 function unquoted(bytes: Buffer, start: number, end: number, form: BytesForm): string {
   if (form === 'base64') return bytes.toString('base64', start, end)
@@ -217,8 +240,10 @@ function isOrdered(fields: FieldTable, parts: readonly Buffer[]): boolean {
   }
 }
 
-function reencode(type: DescMessage, parts: readonly Buffer[]): Buffer {
-  return asBuffer(toBinary(type, fromBinary(type, Buffer.concat(parts))))
+/** Encodes the message again, unless it can be converted in one pass. */
+function inOrder(type: DescMessage, parts: readonly Buffer[]): readonly Buffer[] {
+  if (isOrdered(fieldTable(type), parts)) return parts
+  return [asBuffer(toBinary(type, fromBinary(type, Buffer.concat(parts))))]
 }
 
 interface Field {

@@ -14,7 +14,6 @@ import {
   type CompactionRequest,
   CompactionResponse,
   type DeleteRangeRequest,
-  DeleteRangeResponse,
   type GrantToken,
   GrantTokenResponse,
   type LeaseCheckpointRequest,
@@ -75,8 +74,7 @@ export function* applyDeleteRange(
   context: CommandContext,
   request: DeleteRangeRequest,
 ): Steps<CommandResult> {
-  const { deleted, prevKvs } = yield* context.write.deleteRange(request)
-  return { response: DeleteRangeResponse.create({ header: header(context), deleted, prevKvs }) }
+  return { response: yield* context.write.deleteRange(request) }
 }
 
 export function* applyTxn(

@@ -2,6 +2,7 @@ import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import {
   type EncodedKeyValues,
   KeyValue,
+  keyValuesIn,
   type RangeRequest,
   SortOrder,
   SortTarget,
@@ -40,10 +41,12 @@ export interface Readable {
   readonly gaps?: RevisionGaps | undefined
 }
 
-/** Estimated per-key memory overhead in a response. */
-const keyOverheadBytes = 128
+/** The heap that a decoded key-value takes beyond its bytes. */
+const keyOverheadBytes = 256
 
 class EncodedRange implements RangeResult {
+  #decoded: readonly KeyValue[] | undefined
+
   constructor(
     readonly encoded: EncodedKeyValues,
     readonly more: boolean,
@@ -51,7 +54,8 @@ class EncodedRange implements RangeResult {
   ) {}
 
   get keyValues(): readonly KeyValue[] {
-    return this.encoded.keyValues
+    this.#decoded ??= keyValuesIn(this.encoded.fields)
+    return this.#decoded
   }
 }
 
@@ -113,14 +117,26 @@ function* chosenRange(
   const take = { revision, limit: takeForUnorderedSort(request) ?? 0, reverse }
   let keyValues: readonly KeyValue[]
   if (request.keysOnly && !isByValue) keyValues = (yield* readNames(reader, span, take)).keyValues
-  else keyValues = (yield* readKeys(reader, span, take)).keyValues.keyValues
+  else keyValues = (yield* readDecoded(reader, span, take)).keyValues
   const count = take.limit > 0 ? yield* countKeys(reader, span, revision) : keyValues.length
   if (isFiltered(request)) keyValues = keyValues.filter(passes(request))
   if (isSorted) keyValues = yield* sortInTurns(keyValues, comparator(request), reader.pause)
   const more = request.limit > 0 && keyValues.length > request.limit
   if (more) keyValues = keyValues.slice(0, request.limit)
   if (request.keysOnly && isByValue) keyValues = keyValues.map((each) => each.withoutValue())
+  // The response is a copy, because these keys are not adjacent in memory.
+  reader.share?.take(keyValues.reduce((sum, { encoded }) => sum + encoded.length, 0))
   return { keyValues, more, count }
+}
+
+function* readDecoded(
+  reader: KeyReader,
+  span: KeySpan,
+  take: Take,
+): Steps<{ keyValues: readonly KeyValue[]; rest: KeySpan | undefined }> {
+  const { keyValues, rest } = yield* readKeys(reader, span, take)
+  reader.share?.take(keyValues.count * keyOverheadBytes)
+  return { keyValues: keyValuesIn(keyValues.fields), rest }
 }
 
 /** Reads keys without values. Latest versions are served from the index alone. */
@@ -317,7 +333,7 @@ export class RangePieces {
     const take = { revision: this.#revision, limit, maxBytes }
     const { keyValues, rest } = this.#request.keysOnly
       ? yield* readNames(this.#reader, span, take)
-      : yield* this.#readKeys(span, take)
+      : yield* readDecoded(this.#reader, span, take)
     this.#taken += keyValues.length
     if (rest === undefined) return { keyValues, end: { more: false, count: this.#taken } }
     if (wanted <= 0 || this.#taken < wanted) {
@@ -327,10 +343,5 @@ export class RangePieces {
     const following = yield* countKeys(this.#reader, rest, this.#revision)
     const count = this.#taken + following
     return { keyValues, end: { more: following > 0, count } }
-  }
-
-  *#readKeys(span: KeySpan, take: Take) {
-    const { keyValues, rest } = yield* readKeys(this.#reader, span, take)
-    return { keyValues: keyValues.keyValues, rest }
   }
 }

@@ -4,7 +4,8 @@ import {
   type Compare,
   CompareResult,
   CompareTarget,
-  DeleteRangeResponse,
+  EncodedRangeResponse,
+  encodeKeyValues,
   type KeyValue,
   PutResponse,
   type RangeRequest,
@@ -140,9 +141,7 @@ function* runOperation(
     return ResponseOp.create({ responsePut: PutResponse.create({ header, prevKv }) })
   }
   invariant(operation.requestDeleteRange !== undefined, 'empty transaction operation')
-  const { deleted, prevKvs } = yield* write.deleteRange(operation.requestDeleteRange)
-  const header = ResponseHeader.create({ revision: write.revision })
-  const responseDeleteRange = DeleteRangeResponse.create({ header, deleted, prevKvs })
+  const responseDeleteRange = yield* write.deleteRange(operation.requestDeleteRange)
   return ResponseOp.create({ responseDeleteRange })
 }
 
@@ -152,12 +151,13 @@ function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeRespo
   const read = executeRange(context.reader, readable, request)
   const result = yield* context.write?.forResponse(read) ?? read
   if (result === undefined) return RangeResponse.create()
-  return RangeResponse.create({
-    header: ResponseHeader.create({ revision }),
-    kvs: result.keyValues,
-    more: result.more,
-    count: result.count,
-  })
+  const header = ResponseHeader.create({ revision })
+  const { more, count } = result
+  if (request.rangeEnd.length === 0) {
+    return RangeResponse.create({ header, kvs: result.keyValues, more, count })
+  }
+  const encoded = result.encoded ?? encodeKeyValues(result.keyValues)
+  return new EncodedRangeResponse(header, encoded, more, count)
 }
 
 /** Counts a compare or operation and returns whether to yield before running it. */

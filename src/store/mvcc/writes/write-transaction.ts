@@ -2,10 +2,13 @@ import { toByteString } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import {
   type DeleteRangeRequest,
+  DeleteRangeResponse,
+  EncodedDeleteRangeResponse,
   Event,
   EventType,
   KeyValue,
   PutRequest,
+  ResponseHeader,
 } from '../../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import { type KeyRange, KeySet, singleKey } from '../key-set.js'
@@ -188,22 +191,24 @@ export class WriteTransaction implements KeyReader {
   /**
    * Deletes the range in key order, yielding periodically. Returns previous values if requested.
    */
-  *deleteRange(
-    request: DeleteRangeRequest,
-  ): Steps<{ deleted: number; prevKvs: readonly KeyValue[] }> {
+  *deleteRange(request: DeleteRangeRequest): Steps<DeleteRangeResponse> {
     const { key, rangeEnd, prevKv } = request
     if (rangeEnd.length === 0) {
       const before = prevKv ? this.#keyForResponse(key) : undefined
-      return {
-        deleted: this.#deleteKey(key) ? 1 : 0,
-        prevKvs: before === undefined ? [] : [before],
-      }
+      const deleted = this.#deleteKey(key) ? 1 : 0
+      const prevKvs = before === undefined ? [] : [before]
+      return DeleteRangeResponse.create({ header: this.#header(), deleted, prevKvs })
     }
     const span = spanOf(key, rangeEnd)
     const take = { revision: this.revision, limit: 0 }
     const before = prevKv ? yield* this.forResponse(readKeys(this, span, take)) : undefined
-    const prevKvs = before?.keyValues.keyValues ?? []
-    return { deleted: yield* this.#deleteSpan(span), prevKvs }
+    const deleted = yield* this.#deleteSpan(span)
+    if (before === undefined) return DeleteRangeResponse.create({ header: this.#header(), deleted })
+    return new EncodedDeleteRangeResponse(this.#header(), deleted, before.keyValues)
+  }
+
+  #header(): ResponseHeader {
+    return ResponseHeader.create({ revision: this.revision })
   }
 
   *#deleteSpan(span: KeySpan): Steps<number> {
