@@ -19,6 +19,7 @@ const soonFound = [
   'two votes in a term',
   'commit without a quorum',
   'read ignores early commits',
+  'comparison without a read index',
   'a learner commits early',
   'forwarded proposal proposed twice',
   'lease extension lost',

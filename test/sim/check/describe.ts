@@ -44,7 +44,7 @@ export function describeRange(revision: number | undefined, values: readonly Mod
 }
 
 export function describeTxn(
-  revision: number,
+  revision: number | undefined,
   succeeded: boolean,
   answers: readonly string[],
 ): string {
@@ -78,18 +78,25 @@ export function rangeAnswer({ header, kvs }: RangeResponse): string {
   return describeRange(header?.revision, kvs.map(modelValue))
 }
 
-export function txnAnswer({ header, succeeded, responses }: TxnResponse): string {
-  const answers = responses.map(({ responsePut, responseDeleteRange, responseRange }) => {
-    if (responsePut !== undefined) {
-      return describePut(undefined, responsePut.prevKv && modelValue(responsePut.prevKv))
-    }
-    if (responseDeleteRange !== undefined) {
-      const { deleted, prevKvs } = responseDeleteRange
-      return describeDeleted(undefined, deleted, prevKvs.map(modelValue))
-    }
-    return describeRange(undefined, responseRange?.kvs.map(modelValue) ?? [])
-  })
-  return describeTxn(header?.revision ?? 0, succeeded, answers)
+export function txnAnswer(response: TxnResponse): string {
+  return txnAnswerAt(response.header?.revision ?? 0, response)
+}
+
+function txnAnswerAt(revision: number | undefined, { succeeded, responses }: TxnResponse): string {
+  const answers = responses.map(
+    ({ responsePut, responseDeleteRange, responseRange, responseTxn }) => {
+      if (responseTxn !== undefined) return txnAnswerAt(undefined, responseTxn)
+      if (responsePut !== undefined) {
+        return describePut(undefined, responsePut.prevKv && modelValue(responsePut.prevKv))
+      }
+      if (responseDeleteRange !== undefined) {
+        const { deleted, prevKvs } = responseDeleteRange
+        return describeDeleted(undefined, deleted, prevKvs.map(modelValue))
+      }
+      return describeRange(undefined, responseRange?.kvs.map(modelValue) ?? [])
+    },
+  )
+  return describeTxn(revision, succeeded, answers)
 }
 
 export function describeRollback(

@@ -1,7 +1,8 @@
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import type { TxnRequest } from '../../../src/wire/index.js'
 import type { AppliedLog } from './applied-log.js'
 import { describeRange } from './describe.js'
-import { valuesIn } from './model.js'
+import { readTxnAnswer, valuesIn } from './model.js'
 import type { ModelRange } from './model-values.js'
 import { assert } from './violation.js'
 
@@ -16,6 +17,8 @@ export interface Operation {
   /** Identifies a write in the log. */
   readonly tag: string | undefined
   readonly asked: ModelRange | undefined
+  /** Set if the read is a transaction. `asked` then has the keys that it reads, if any. */
+  readonly txn: TxnRequest | undefined
   /** The revision requested by a historical read. */
   readonly revision: number
   /** Whether the read is served from the member's local state. */
@@ -54,13 +57,14 @@ export class History {
 
   called(
     init: Pick<Operation, 'kind' | 'what' | 'member'> &
-      Partial<Pick<Operation, 'user' | 'tag' | 'asked' | 'revision' | 'serializable'>>,
+      Partial<Pick<Operation, 'user' | 'tag' | 'asked' | 'txn' | 'revision' | 'serializable'>>,
   ): Operation {
     this.moment++
     const operation: Operation = {
       user: undefined,
       tag: undefined,
       asked: undefined,
+      txn: undefined,
       revision: 0,
       serializable: false,
       ...init,
@@ -143,7 +147,7 @@ export class History {
   }
 
   private checkRead(
-    { asked, answer, what, kind, ...operation }: Operation,
+    { asked, txn, answer, what, kind, ...operation }: Operation,
     revision: number,
   ): void {
     const at = kind === 'read-past' ? operation.revision : revision
@@ -152,14 +156,15 @@ export class History {
       state !== undefined,
       `${what} returned revision ${revision}, which no member has reached`,
     )
-    if (asked === undefined) return
     const { user, serializable, calledIndex } = operation
-    if (user !== undefined) {
+    if (user !== undefined && asked !== undefined) {
       const from = serializable ? 0 : calledIndex
       const isAllowed = this.appliedLog.mightRead(user, asked, from, revision)
       assert(isAllowed, `${what} succeeded at revision ${revision}, but ${user} lacked permission`)
     }
-    const expected = describeRange(revision, valuesIn(state.values, asked))
+    const expected = txn
+      ? readTxnAnswer(state, txn)
+      : describeRange(revision, valuesIn(state.values, asked))
     assert(answer === expected, `${what} returned "${answer}", expected "${expected}"`)
   }
 }

@@ -97,6 +97,11 @@ function refused(state: ModelState, code: string): ModelResult {
   return { state, answer: code, events: [] }
 }
 
+/** The response to a transaction that writes nothing, whoever sends it. */
+export function readTxnAnswer(state: ModelState, txn: TxnRequest): string {
+  return new Work(state).txn(txn).answer
+}
+
 /** The values of a range in key order. */
 export function valuesIn(values: ReadonlyMap<string, ModelValue>, asked: ModelRange): ModelValue[] {
   const contains = containsOf(asked)
@@ -190,7 +195,7 @@ class Work {
   }
 
   txn({ compare, success, failure }: TxnRequest): ModelResult {
-    const succeeded = compare.every((each) => holds(this.values, each))
+    const succeeded = this.compare(compare)
     const operations = succeeded ? success : failure
     for (const { requestPut } of operations) {
       if (requestPut !== undefined && !this.mayPut(requestPut)) {
@@ -201,8 +206,22 @@ class Work {
     return this.end(describeTxn(this.revision, succeeded, answers))
   }
 
+  /** Nested comparisons too see the state before the command. */
+  private compare(compare: readonly Compare[]): boolean {
+    return compare.every((each) => holds(this.before.values, each))
+  }
+
   private operate(operation: RequestOp): string {
-    const { requestPut, requestDeleteRange, requestRange } = operation
+    const { requestPut, requestDeleteRange, requestRange, requestTxn } = operation
+    if (requestTxn !== undefined) {
+      const succeeded = this.compare(requestTxn.compare)
+      const branch = succeeded ? requestTxn.success : requestTxn.failure
+      return describeTxn(
+        undefined,
+        succeeded,
+        branch.map((each) => this.operate(each)),
+      )
+    }
     if (requestPut !== undefined) {
       const previous = this.put(requestPut)
       return describePut(undefined, requestPut.prevKv ? previous : undefined)
@@ -211,8 +230,6 @@ class Work {
       const deleted = this.deleteRange(requestDeleteRange)
       return describeDeleted(undefined, deleted.length, requestDeleteRange.prevKv ? deleted : [])
     }
-    if (requestRange === undefined)
-      throw new Error('the model does not support nested transactions')
     const asked = {
       key: requestRange.key.toString('latin1'),
       rangeEnd: requestRange.rangeEnd.toString('latin1'),

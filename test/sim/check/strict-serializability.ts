@@ -1,14 +1,15 @@
-import type { Command } from '../../../src/wire/index.js'
+import type { Command, TxnRequest } from '../../../src/wire/index.js'
 import type { AppliedCommand, AppliedLog } from './applied-log.js'
 import { describeRange, describeValue } from './describe.js'
 import type { History } from './history.js'
 import { type Call, isLinearizable, type SequentialModel } from './linearizability.js'
-import { emptyState, execute, type ModelState, valuesIn } from './model.js'
+import { emptyState, execute, type ModelState, readTxnAnswer, valuesIn } from './model.js'
 import type { ModelRange } from './model-values.js'
 import { assert } from './violation.js'
 
 type Step =
   | { readonly kind: 'read'; readonly asked: ModelRange; readonly answer: string }
+  | { readonly kind: 'read-txn'; readonly txn: TxnRequest; readonly answer: string }
   | { readonly kind: 'write'; readonly command: Command; readonly answer: string }
   /** A command that was applied but never acknowledged, or that had no client. */
   | { readonly kind: 'unheard'; readonly command: Command; readonly revision: number }
@@ -35,6 +36,9 @@ function storeModel(initial: ModelState): SequentialModel<ModelState, Step> {
         const found = describeRange(state.revision, valuesIn(state.values, step.asked))
         return found === step.answer ? state : undefined
       }
+      if (step.kind === 'read-txn') {
+        return readTxnAnswer(state, step.txn) === step.answer ? state : undefined
+      }
       const result = execute(state, step.command)
       const right =
         step.kind === 'write'
@@ -50,11 +54,12 @@ function storeModel(initial: ModelState): SequentialModel<ModelState, Step> {
 }
 
 function callsOf(history: History, appliedLog: AppliedLog): Call<Step>[] {
-  return history.operations.flatMap((operation) => {
-    const { kind, tag, asked, answer, serializable, calledAt, returnedAt } = operation
+  return history.operations.flatMap((operation): Call<Step>[] => {
+    const { kind, tag, asked, txn, answer, serializable, calledAt, returnedAt } = operation
     if (kind === 'read') {
-      if (answer === undefined || asked === undefined || serializable) return []
-      return [{ operation: { kind, asked, answer }, calledAt, returnedAt }]
+      if (answer === undefined || serializable) return []
+      const step: Step = txn ? { kind: 'read-txn', txn, answer } : { kind, asked, answer }
+      return [{ operation: step, calledAt, returnedAt }]
     }
     const applied = appliedLog.byTag.get(tag ?? '')
     if (kind !== 'write' || applied === undefined || applied.command.leaseGrant !== undefined)

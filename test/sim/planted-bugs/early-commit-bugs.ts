@@ -1,5 +1,7 @@
 import { PermitIssuer } from '../../../src/consensus/raft/early-commit.js'
 import { noMember } from '../../../src/consensus/raft/index.js'
+import { ReplicatedStore } from '../../../src/store/replicated-store.js'
+import { rangeOp } from '../../../src/wire/index.js'
 import { patch, patchAll } from '../check/patch.js'
 import { reliableNetwork } from '../world/network.js'
 import type { PlantedBug } from './planted-bug.js'
@@ -16,6 +18,24 @@ export const readAtLeaderCommit: PlantedBug = {
     patch<PermitIssuer['commitBound']>(PermitIssuer.prototype, 'commitBound', () => {
       return function (this: PermitIssuer) {
         return this.committable(noMember)
+      }
+    }),
+}
+
+export const staleComparison: PlantedBug = {
+  name: 'comparison without a read index',
+  effect: 'a transaction that only compares counts as serializable',
+  members: 3,
+  scenario: readAtLeaderCommit.scenario,
+  inject: () =>
+    patch<ReplicatedStore['txn']>(ReplicatedStore.prototype, 'txn', (txn) => {
+      return async function (this: ReplicatedStore, init, options) {
+        const { compare = [], success = [], failure = [] } = init
+        if (compare.length === 0 || success.length + failure.length > 0) {
+          return txn.call(this, init, options)
+        }
+        const local = [rangeOp({ key: compare[0].key, serializable: true })]
+        return { ...(await txn.call(this, { compare, success: local }, options)), responses: [] }
       }
     }),
 }

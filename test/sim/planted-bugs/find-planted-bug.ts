@@ -1,7 +1,7 @@
 import { runSeed } from '../run/run-seed.js'
 import { archiveBugs } from './archive-bugs.js'
 import { authBugs } from './auth-bugs.js'
-import { learnerCommitsEarly, readAtLeaderCommit } from './early-commit-bugs.js'
+import { learnerCommitsEarly, readAtLeaderCommit, staleComparison } from './early-commit-bugs.js'
 import { historyBugs } from './history-bugs.js'
 import { leaseBugs } from './lease-bugs.js'
 import { memberBugs } from './member-bugs.js'
@@ -15,6 +15,7 @@ import { storeBugs } from './store-bugs.js'
 export const plantedBugs: readonly PlantedBug[] = [
   ...raftBugs,
   readAtLeaderCommit,
+  staleComparison,
   learnerCommitsEarly,
   ...nodeBugs,
   ...storeBugs,

@@ -20,6 +20,7 @@ import { drawUser } from './administrator.js'
 import { type CallResult, type ClientWorld, callerOf } from './client-world.js'
 import { LeaseHolder } from './lease-holder.js'
 import type { Serving, SimulatedMember } from './member.js'
+import { readTransactions } from './read-transactions.js'
 import { retryingWrite } from './retrying-write.js'
 import { type ClientAction, clientActions } from './scenario.js'
 
@@ -66,6 +67,7 @@ export class Client {
       case 'txn':
         return await this.txn(serving, tag, key)
       case 'read':
+        if (this.asked % 3 === 0) return await this.readTxn(serving, key)
         return await this.read(serving, 'read', key, '')
       case 'read-all':
         return await this.read(serving, 'read', 'k', lastKey)
@@ -187,6 +189,22 @@ export class Client {
     const back = `the revision of member ${this.member.name} regressed from ${shownRevision} to ${header.revision}`
     assert(header.revision >= shownRevision, back)
     serving.shownRevision = Math.max(serving.shownRevision, header.revision)
+  }
+
+  private async readTxn(serving: Serving, key: string): Promise<void> {
+    const { history, random } = this.world
+    const shapes = readTransactions(key, history.seenRevision)
+    const [shape, txn] = shapes[random.below(shapes.length)]
+    const operation = history.called({
+      kind: 'read',
+      what: `${shape} transaction on ${key} at member ${this.member.name}`,
+      member: this.member.id,
+      user: this.user,
+      asked: shape.endsWith('empty') ? undefined : { key, rangeEnd: '' },
+      txn,
+    })
+    const ask = (store: Bound<Store>, options: CallOptions) => store.txn(txn, options)
+    await this.finish(serving, operation, ask, txnAnswer)
   }
 
   private async compact(serving: Serving): Promise<void> {
