@@ -23,6 +23,7 @@ import {
   LeaseTimeToLiveResponse,
   type ResponseHeader,
 } from '../../wire/index.js'
+import { authorize } from '../auth/catch-up.js'
 import type { StoreContext } from '../context.js'
 import { followLeadership } from '../membership/leadership.js'
 import { singleKey } from '../mvcc/index.js'
@@ -164,17 +165,26 @@ export class LeaseService {
   ): Promise<LeaseKeepAliveResponse> {
     try {
       const leaseKeepAlive = LeaseKeepAliveRequest.create(init)
-      this.#requireKeysOf([leaseKeepAlive.id], 'write', options)
-      // The leader checks again, because this member may be behind.
-      const user = options.caller.bypassesAuth === true ? undefined : (options.caller.user ?? '')
-      return this.#fromLeader(options.signal, {
-        request: { leaseKeepAlive, user },
-        codec: LeaseKeepAliveResponse,
-        own: () => this.#leaderLeases.keepAlive(leaseKeepAlive, user, options),
-      })
+      const renew = (current: CallerOptions) => this.#renew(leaseKeepAlive, current)
+      return Promise.resolve(authorize(this.#parts.node, options, renew))
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  /** Throws a denial synchronously, for {@link authorize}. */
+  #renew(
+    leaseKeepAlive: LeaseKeepAliveRequest,
+    options: CallerOptions,
+  ): Promise<LeaseKeepAliveResponse> {
+    this.#requireKeysOf([leaseKeepAlive.id], 'write', options)
+    // The leader checks again, because this member may be behind.
+    const user = options.caller.bypassesAuth === true ? undefined : (options.caller.user ?? '')
+    return this.#fromLeader(options.signal, {
+      request: { leaseKeepAlive, user },
+      codec: LeaseKeepAliveResponse,
+      own: () => this.#leaderLeases.keepAlive(leaseKeepAlive, user, options),
+    })
   }
 
   async timeToLive(

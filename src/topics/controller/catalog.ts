@@ -2,6 +2,7 @@ import { topicController } from '../../base/caller.js'
 import { prefixEnd, prefixRange } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { CallerOptions, ReplicatedStore } from '../../store/index.js'
+import { permissionsForRange } from '../../store/mvcc/index.js'
 import {
   Broker,
   type DescribeTopicRequest,
@@ -87,10 +88,14 @@ export class Catalog {
     if (wanted.name === '' && wanted.topicId === 0) {
       throw new MetastoreError('invalid-topic', 'a topic name or ID is required')
     }
-    const found = await this.find(wanted, linearizable, options)
-    const name = found?.stored.name ?? wanted.name
-    if (linearizable) this.requireCurrent(access, name, options)
-    else this.require(access, name, options)
+    let found = await this.find(wanted, linearizable, options)
+    if (linearizable) this.requireCurrent(access, found?.stored.name ?? wanted.name, options)
+    else {
+      const name = found?.stored.name ?? wanted.name
+      await this.#store.auth.authorize(options, (current) => this.require(access, name, current))
+      // Catching up for the permission may have brought the topic too.
+      if (name !== '') found ??= await this.find(wanted, false, options)
+    }
     if (found === undefined) throw topicNotFound(wanted.name || `with ID ${wanted.topicId}`)
     return found
   }
@@ -131,16 +136,19 @@ export class Catalog {
     { after, limit, linearizable }: ListTopicsRequest,
     options: CallerOptions,
   ): Promise<ListTopicsResponse> {
-    const { header, kvs, more } = await rangeMetadata(
-      this.#store,
-      {
-        key: Buffer.from(`${folders.topics}${after}${after === '' ? '' : '\0'}`),
-        rangeEnd: Buffer.from(prefixEnd(folders.topics) ?? ''),
-        limit: Math.min(limit > 0 ? limit : defaultTopics, maxTopics),
-        serializable: !linearizable,
-      },
-      options,
-    )
+    const request = {
+      key: Buffer.from(`${folders.topics}${after}${after === '' ? '' : '\0'}`),
+      rangeEnd: Buffer.from(prefixEnd(folders.topics) ?? ''),
+      limit: Math.min(limit > 0 ? limit : defaultTopics, maxTopics),
+      serializable: !linearizable,
+    }
+    const { auth } = this.#store
+    const { header, kvs, more } = await auth.authorize(options, (current) => {
+      // A linearizable range catches up before its own check.
+      const permissions = linearizable ? [] : permissionsForRange(request)
+      for (const permission of permissions) auth.require(permission, current)
+      return rangeMetadata(this.#store, request, current)
+    })
     const topics = kvs.map((kv) => Topic.create(summaryOf(decodeTopic(kv))))
     return ListTopicsResponse.create({ header, topics, more })
   }

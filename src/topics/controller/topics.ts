@@ -158,7 +158,7 @@ export class Topics {
   async quorum(request: DescribeQuorumRequest, options: CallerOptions) {
     const wanted = { name: request.name, topicId: 0 }
     const { stored } = await this.catalog.get(wanted, 'read', options)
-    const admitted = this.#admitted(options)
+    const admitted = await this.#admit('read', [stored.name], options)
     const { broker } = await this.#begin()
     const { clock, store } = this.#options
     const quorum = await describeQuorum(stored, broker, clock, admitted)
@@ -170,16 +170,14 @@ export class Topics {
     request: AppendRequest,
     options: CallerOptions & OrderOptions,
   ): Promise<AppendResponse> {
-    this.catalog.require('write', request.topic, options)
-    const admitted = this.#admitted(options)
+    const admitted = await this.#admit('write', [request.topic], options)
     const { partitions } = await this.#begin()
     return this.#appendOrder.append(request, () => partitions.append(request, admitted), options)
   }
 
   /** See {@link PartitionCalls.read}. */
   async read(request: ReadRequest, options: CallerOptions): Promise<ReadResponse> {
-    this.catalog.require('read', request.topic, options)
-    const admitted = this.#admitted(options)
+    const admitted = await this.#admit('read', [request.topic], options)
     const found = await (await this.#begin()).partitions.read(request, admitted)
     this.#requireStillReadable(request.topic, options)
     return found
@@ -187,8 +185,7 @@ export class Topics {
 
   /** See {@link PartitionCalls.follow}. */
   async *follow(request: ReadRequest, options: CallerOptions): AsyncGenerator<ReadResponse, void> {
-    this.catalog.require('read', request.topic, options)
-    const admitted = this.#admitted(options)
+    const admitted = await this.#admit('read', [request.topic], options)
     for await (const found of (await this.#begin()).partitions.follow(request, admitted)) {
       this.#requireStillReadable(request.topic, options)
       if (found.records.length > 0) yield found
@@ -197,8 +194,22 @@ export class Topics {
 
   /** See {@link PartitionCalls.wait}. A forbidden topic is ready, so it fails only its own reader. */
   async wait(request: WaitRequest, options: CallerOptions): Promise<WaitResponse> {
+    const names = new Set(request.partitions.map(({ topic }) => topic))
+    if (names.size === 0) return { ready: [] }
+    let admitted: AdmittedOptions
+    try {
+      admitted = await this.#admit('read', names, options)
+    } catch (error) {
+      if (!hasCode(error, 'permission-denied')) throw error
+      const denied = this.#forbidden(names, options)
+      return { ready: indexesOf(request.partitions, ({ topic }) => denied.has(topic)) }
+    }
+    return { ready: await (await this.#begin()).partitions.wait(request, admitted) }
+  }
+
+  #forbidden(names: Iterable<string>, options: CallerOptions): Set<string> {
     const denied = new Set<string>()
-    for (const name of new Set(request.partitions.map(({ topic }) => topic))) {
+    for (const name of names) {
       try {
         this.catalog.require('read', name, options)
       } catch (error) {
@@ -206,11 +217,7 @@ export class Topics {
         denied.add(name)
       }
     }
-    if (denied.size > 0 || request.partitions.length === 0) {
-      return { ready: indexesOf(request.partitions, ({ topic }) => denied.has(topic)) }
-    }
-    const admitted = this.#admitted(options)
-    return { ready: await (await this.#begin()).partitions.wait(request, admitted) }
+    return denied
   }
 
   /**
@@ -266,6 +273,17 @@ export class Topics {
       const { changes } = await this.#beginToChange(request, options)
       return methodOf(changes).call(changes, request, options)
     }
+  }
+
+  #admit(
+    access: 'read' | 'write',
+    names: Iterable<string>,
+    options: CallerOptions,
+  ): AdmittedOptions | Promise<AdmittedOptions> {
+    return this.#options.store.auth.authorize(options, (current) => {
+      for (const name of names) this.catalog.require(access, name, current)
+      return this.#admitted(current)
+    })
   }
 
   /** Call this right after authorizing the caller: it records which users and roles decided. */

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest'
+import { anonymous } from '../../../src/base/caller.js'
 import { describeArchive } from '../../../src/domain/problems/archive-summary.js'
 import { archiveOf } from '../../../src/domain/problems/backups.js'
 import { recover } from '../../../src/extras/recovery/recover/recover.js'
@@ -162,6 +163,67 @@ describe('when only a follower knows that its write is committed', () => {
     expect(identify().user).toBeUndefined()
     await group.cluster.complete(auth.catchUp(identify(), () => token, {}))
     expect(identify().user).toBe('root')
+  })
+
+  describe('and it grants a permission', () => {
+    const options = { caller: { ...anonymous, user: 'ann' } }
+    const afterGrant = () =>
+      afterEarlyCommit(
+        (store) => store.auth.change({ userGrantRole: { user: 'ann', role: 'root' } }),
+        async ({ cluster, leader }) => {
+          const store = cluster.store(leader)
+          await cluster.complete(store.leaseGrant({ id: 7n, ttl: 60 }))
+          await cluster.complete(store.put({ key, lease: 7n }))
+          for (const change of [
+            ...['root', 'ann'].map((name) => ({
+              userAdd: { name, hashedPassword: '', options: { noPassword: true } },
+            })),
+            { userGrantRole: { user: 'root', role: 'root' } },
+            { enable: {} },
+          ])
+            await cluster.complete(store.auth.change(change))
+        },
+      )
+    const watch = (store, caller = options.caller) =>
+      new Promise((resolve) => {
+        const send = ({ cancelReason }) => {
+          resolve(cancelReason || 'created')
+          return true
+        }
+        store.watch({ send }, { caller }).create({ key })
+      })
+
+    test.each(['leader', 'other'])('a watch starts on the %s member', async (role) => {
+      const { cluster, [role]: name } = await afterGrant()
+      expect(await cluster.complete(watch(cluster.store(name)))).toBe('created')
+    })
+
+    test('the leader renews a lease', async () => {
+      const { cluster, leader } = await afterGrant()
+      const renewal = cluster.store(leader).leaseKeepAlive({ id: 7n }, options)
+      expect(await cluster.complete(renewal)).toMatchObject({ ttl: 60 })
+    })
+
+    test('the leader changes a role', async () => {
+      const { cluster, leader } = await afterGrant()
+      const { auth } = cluster.store(leader)
+      await cluster.complete(auth.change({ roleAdd: { name: 'new' } }, options))
+      expect((await cluster.complete(auth.roles())).roles).toContain('new')
+    })
+
+    test('without a quorum, only a denial waits, and only while there is a leader', async () => {
+      const { cluster, follower } = await afterGrant()
+      const store = cluster.store(follower)
+      const deny = async () =>
+        expect(await cluster.complete(watch(store, { ...anonymous, user: 'bob' }))).toContain(
+          'denied',
+        )
+      const permit = async () => expect(await cluster.complete(watch(store))).toBe('created')
+      expect(await durationMs(cluster, permit)).toBe(0)
+      expect(await durationMs(cluster, deny)).toBeLessThanOrEqual(1100)
+      await cluster.advance(3000)
+      expect(await durationMs(cluster, deny)).toBe(0)
+    })
   })
 
   test('it survives the removal of that follower', async () => {

@@ -12,6 +12,7 @@ import {
   DeleteTopicRequest,
   DescribeQuorumRequest,
   ExportRecordsRequest,
+  ListTopicsRequest,
   Permission,
   PermissionType,
   ReadRequest,
@@ -104,6 +105,42 @@ function all(outcome) {
   const waitIsReady = outcome !== 'served'
   return { waitIsReady, read: outcome, follow: outcome, quorum: outcome, append: outcome }
 }
+
+describe('through a member that has missed a grant', () => {
+  const quorum = DescribeQuorumRequest.create({ name: 'orders' })
+  const requests = {
+    read: ({ topics, read }, options) => topics.read(read, options),
+    follow: ({ topics, read }, options) => topics.follow(read, options).next(),
+    append: ({ topics, append }, options) => topics.append(append, options),
+    quorum: ({ topics }, options) => topics.quorum(quorum, options),
+    list: ({ topics }, options) => topics.catalog.list(ListTopicsRequest.create({}), options),
+    async wait({ topics, topicId }, options) {
+      const partitions = [{ topic: 'orders', topicId, partition: 0, offset: 1 }]
+      expect(await topics.wait({ partitions, waitMs: 1 }, options)).toEqual({ ready: [] })
+    },
+  }
+
+  /** Ann has no role on `entry`, and is root everywhere else. */
+  async function afterGrant(...later) {
+    const setup = await setUp()
+    await setup.change({ userRevokeRole: { name: 'ann', role: 'shop' } })
+    const caller = await setup.logIn()
+    setup.topic.network().isolate(entry)
+    await setup.change({ userGrantRole: { user: 'ann', role: 'root' } }, ...later)
+    setup.topic.heal()
+    return { ...setup, caller }
+  }
+
+  test.each(Object.keys(requests))('%s is served', async (name) => {
+    const setup = await afterGrant()
+    expect(await setup.outcomeOf(requests[name](setup, { caller: setup.caller }))).toBe('served')
+  })
+
+  test('a token that was revoked after the grant is rejected', async () => {
+    const { topics, append, caller, outcomeOf } = await afterGrant(newPassword)
+    expect(await outcomeOf(topics.append(append, { caller }))).toBe('invalid-auth-token')
+  })
+})
 
 describe('through a member that lags', () => {
   const denied = 'permission-denied'

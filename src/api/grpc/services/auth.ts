@@ -22,7 +22,11 @@ export function authRoutes({ auth }: Store): Route[] {
       return response
     })
   return [
-    storeRoute(AuthService.authStatus, (_request, options) => auth.status(options)),
+    storeRoute(AuthService.authStatus, async (_request, options) => {
+      // A script asks right after `auth enable`, which another member may have acknowledged.
+      await auth.untilCurrent({ ...options, withoutQuorum: true })
+      return auth.status(options)
+    }),
     storeRoute(AuthService.authenticate, (request, options) => auth.authenticate(request, options)),
     storeRoute(AuthService.userGet, ({ name }, options) => auth.user(name, options)),
     storeRoute(AuthService.userList, (_request, options) => auth.users(options)),

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { MethodDescriptor } from '../../../../src/net/rpc/method.js'
 import {
   AdminService,
+  AuthService,
   ClusterService,
   KvService,
   LeaseService,
@@ -206,4 +207,14 @@ describe('Admin.GetRaftStatus', () => {
     await using member = await serveMember()
     expect(await member.client.call(AdminService.getRaftStatus, {})).toEqual(member.store.raft)
   })
+})
+
+test('AuthStatus catches up first, but needs no quorum', async () => {
+  await using member = await serveMember()
+  const { auth } = member.store
+  auth.untilCurrent = async ({ withoutQuorum }) => {
+    await Promise.resolve()
+    auth.status = () => ({ header, enabled: withoutQuorum, authRevision: 2 })
+  }
+  expect(await member.client.call(AuthService.authStatus, {})).toMatchObject({ enabled: true })
 })

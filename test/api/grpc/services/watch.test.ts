@@ -39,6 +39,24 @@ describe('Watch service', () => {
     expect(watches.told).toEqual([{ create: create.createRequest }, 'progress', { cancel: 4n }])
   })
 
+  test('reads no request while the store has a backlog', async () => {
+    await using member = await serveMember()
+    const [client, watches] = await openWatch(member)
+    let release: () => void
+    const backlog = new Promise<void>((resolve) => {
+      release = resolve
+    })
+    Object.assign(watches, { backlog })
+    client.send(create)
+    client.send(create)
+    // Both streams share a connection, so the requests arrive before this one.
+    await member.client.open(WatchService.watch).end()
+    await waitFor('the second stream opens', () => member.store.watches.length === 2)
+    expect(watches.told).toHaveLength(2)
+    release()
+    await waitFor('the last request comes', () => watches.told.length === 3)
+  })
+
   test('forwards responses in order', async () => {
     await using member = await serveMember()
     const [client, watches] = await openWatch(member)
