@@ -49,6 +49,8 @@ spec:
       automountServiceAccountToken: false
       # A service named etcd would otherwise set ETCD_* variables.
       enableServiceLinks: false
+      # The longest that the preStop hook can keep a member running.
+      terminationGracePeriodSeconds: 3600
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -98,17 +100,59 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+          # Delays a member's stop while the quorum needs it.
+          # An update deletes the highest outdated pod even while a lower one is down, and ignores the PodDisruptionBudget.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - node
+                  - --input-type=module
+                  - --eval
+                  - |
+                    const fs = process.getBuiltinModule('fs')
+                    const urls = process.argv.slice(1)
+                    const own = urls.findIndex((url) => url.includes(`//${process.env.POD_NAME}.`))
+                    const quorum = Math.floor(urls.length / 2) + 1
+                    const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+                    const isReady = (url) =>
+                      fetch(url, { signal: AbortSignal.timeout(3000) }).then(({ ok }) => ok, () => false)
+                    let stopAt = Date.now() + 5000
+                    let isHeld = false
+                    while (Date.now() < stopAt && !fs.existsSync('/tmp/stop')) {
+                      const ready = await Promise.all(urls.map(isReady))
+                      const others = ready.filter((yes, at) => yes && at !== own).length
+                      if (others >= quorum && !isHeld) {
+                        // Pods that are deleted together must all see the cluster before the first one stops.
+                        await sleep(5000)
+                        break
+                      }
+                      if (ready[own] && others > 0 && others < quorum) {
+                        // A member that returns may be cached under its old address for another 30 s.
+                        stopAt = Date.now() + 35000
+                        const note = 'Not stopping yet: the quorum needs this member. Repair or delete the pod that is not ready. To stop anyway, run "touch /tmp/stop" in this pod.\n'
+                        if (!isHeld) await fs.promises.appendFile('/proc/1/fd/2', note).catch(() => {})
+                        isHeld = true
+                      }
+                      await sleep(1000)
+                    }
+                  - http://metastore-0.metastore-members:2381/readyz
+                  - http://metastore-1.metastore-members:2381/readyz
+                  - http://metastore-2.metastore-members:2381/readyz
           # Only readiness depends on a quorum: restarting a member does not bring one back.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 300
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+            # A member that hangs must not get the pod's hour.
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             # Peers may resolve a new pod to its old address for 30 s, so the next pod must not stop sooner.

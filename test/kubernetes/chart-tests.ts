@@ -153,6 +153,7 @@ function upgradeTests(): void {
     const pod = spec.template.spec
     pod.containers[0].env = expect.arrayContaining(pod.containers[0].env)
     pod.containers[0].readinessProbe.initialDelaySeconds = 35
+    pod.terminationGracePeriodSeconds = 3600
     expect(await installed()).toMatchObject({ metadata: { uid: metadata.uid }, spec })
     expect(await services()).toEqual(oldServices)
 

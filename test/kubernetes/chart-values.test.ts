@@ -181,7 +181,7 @@ function stableParts({ kind, metadata: { name, namespace, labels }, spec }) {
   const identity = { kind, name, namespace, labels }
   if (kind === 'PrometheusRule') return identity
   if (kind !== 'StatefulSet') return { ...identity, spec }
-  const { containers, ...pod } = spec.template.spec
+  const { containers, terminationGracePeriodSeconds: _, ...pod } = spec.template.spec
   const [{ args, securityContext }] = containers
   const defaults = { updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 0 } } }
   return {

@@ -111,3 +111,43 @@ securityContext:
 - --backup-key-file=/backup-key/backup.key
 {{- end }}
 {{- end }}
+
+{{/*
+The preStop hook, which delays a member's stop while the quorum needs it. It is no subcommand, so that it
+also works with an earlier image. deploy/kubernetes.yaml has a copy of the script.
+*/}}
+{{- define "metastore.preStopCommand" -}}
+- node
+- --input-type=module
+- --eval
+- |
+  const fs = process.getBuiltinModule('fs')
+  const urls = process.argv.slice(1)
+  const own = urls.findIndex((url) => url.includes(`//${process.env.POD_NAME}.`))
+  const quorum = Math.floor(urls.length / 2) + 1
+  const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+  const isReady = (url) =>
+    fetch(url, { signal: AbortSignal.timeout(3000) }).then(({ ok }) => ok, () => false)
+  let stopAt = Date.now() + 5000
+  let isHeld = false
+  while (Date.now() < stopAt && !fs.existsSync('/tmp/stop')) {
+    const ready = await Promise.all(urls.map(isReady))
+    const others = ready.filter((yes, at) => yes && at !== own).length
+    if (others >= quorum && !isHeld) {
+      // Pods that are deleted together must all see the cluster before the first one stops.
+      await sleep(5000)
+      break
+    }
+    if (ready[own] && others > 0 && others < quorum) {
+      // A member that returns may be cached under its old address for another 30 s.
+      stopAt = Date.now() + 35000
+      const note = 'Not stopping yet: the quorum needs this member. Repair or delete the pod that is not ready. To stop anyway, run "touch /tmp/stop" in this pod.\n'
+      if (!isHeld) await fs.promises.appendFile('/proc/1/fd/2', note).catch(() => {})
+      isHeld = true
+    }
+    await sleep(1000)
+  }
+{{- range until (int .Values.replicas) }}
+- http://{{ include "metastore.fullname" $ }}-{{ . }}.{{ include "metastore.domain" $ }}:2381/readyz
+{{- end }}
+{{- end }}

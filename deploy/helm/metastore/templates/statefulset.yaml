@@ -40,6 +40,10 @@ spec:
       automountServiceAccountToken: false
       # A service named etcd would otherwise set ETCD_* variables.
       enableServiceLinks: false
+      {{- if gt (int .Values.replicas) 1 }}
+      # The longest that the preStop hook can keep a member running.
+      terminationGracePeriodSeconds: 3600
+      {{- end }}
       {{- range list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
       {{- if get $.Values . }}
       {{ . }}: {{ get $.Values . | toJson }}
@@ -92,6 +96,14 @@ spec:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+          {{- if gt (int .Values.replicas) 1 }}
+          # An update deletes the highest outdated pod even while a lower one is down, and ignores the PodDisruptionBudget.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  {{- include "metastore.preStopCommand" . | nindent 18 }}
+          {{- end }}
           {{- /* A failed probe would kill `metastore recover`. */}}
           {{- if not .Values.recovery }}
           # Allows an hour, because a restore starts over if it is killed.
@@ -100,11 +112,14 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 1800
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+            # A member that hangs must not get the pod's hour.
+            terminationGracePeriodSeconds: 30
           {{- end }}
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
