@@ -193,6 +193,16 @@ export class NodeComponents implements ReadyHost {
       this.reads.confirm(state, this.applier.applied.index)
       this.commitReads.confirm(state, this.#context.raft.logStatus.commit)
     }
+    this.rejectBlockedReads()
+  }
+
+  /** On a full disk, a read would wait in vain for an entry that is not stored here yet. */
+  rejectBlockedReads(): void {
+    if (this.#spaceError !== undefined) this.reads.rejectAfter(this.#context.raft.logStatus.stable)
+  }
+
+  get #spaceError(): MetastoreError | undefined {
+    return this.#context.stall.error ?? this.snapshotReceiver.spaceError
   }
 
   apply(entries: readonly Entry[]): void {
@@ -248,6 +258,7 @@ export class NodeComponents implements ReadyHost {
       case 'read-index-response':
         this.reads.handleResponse(message, raft.status().applied)
         this.commitReads.handleResponse(message, raft.logStatus.commit)
+        this.rejectBlockedReads()
         return undefined
       case 'process-heartbeat':
         return 'process heartbeat sent to a Raft group'
@@ -258,7 +269,7 @@ export class NodeComponents implements ReadyHost {
     return new Proposals({
       memberId: context.memberId,
       raft: context.raft,
-      stall: context.stall,
+      spaceError: () => this.#spaceError,
       clock: context.clock,
       limits: context.limits,
       timeoutMs: context.timeoutMs,

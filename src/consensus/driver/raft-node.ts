@@ -107,7 +107,7 @@ export class RaftNode {
 
   /**
    * Resolves once this member has applied every write acknowledged before the call, so that a
-   * subsequent read is linearizable.
+   * subsequent read is linearizable. Rejects with `no-leader` if a full disk prevents that.
    */
   readIndex(options: ReadIndexOptions = {}): Promise<void> {
     if (this.#closing !== undefined) return Promise.reject(new MetastoreError('server-stopped'))
@@ -329,6 +329,7 @@ export class RaftNode {
     const nowMs = this.#options.clock.nowMs()
     this.#components.proposals.expire(nowMs)
     const { commit } = this.#raft.logStatus
+    this.#components.rejectBlockedReads()
     this.#components.reads.tick(nowMs, commit)
     this.#components.commitReads.tick(nowMs, commit)
     this.#raft.tick()

@@ -1,6 +1,6 @@
 import { readCanceledError } from '../../base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../base/budgets/fair-budget.js'
-import type { MetastoreError } from '../../base/errors/errors.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { noMember, type Raft, type ReadState } from '../raft/index.js'
 import type { NodeContext } from './context.js'
 import type { ReadIndexOptions } from './options.js'
@@ -103,6 +103,19 @@ export class LinearizableReads {
       if (oldest === undefined || oldest.index > applied) return
       this.#confirmed.shift()
       for (const read of oldest.reads) read.respond()
+    }
+  }
+
+  /**
+   * Fails the confirmed reads that wait for an entry after `index`, which this member has no space
+   * for. `no-leader` is the error after which clients of every release try another endpoint.
+   */
+  rejectAfter(index: number): void {
+    const first = this.#confirmed.findIndex((each) => each.index > index)
+    if (first < 0) return
+    const error = new MetastoreError('no-leader')
+    for (const { reads } of this.#confirmed.splice(first)) {
+      for (const read of reads) read.reject(error)
     }
   }
 

@@ -8,6 +8,7 @@ import { reachableFrom } from '../../support/reachable-from.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { codeOf, never, startLeader, startNode } from '../../support/test-node.js'
 import { RaftGroup, startWithRepeatedMessages } from './raft-group.js'
+import { SnapshotGroup } from './snapshot-group.js'
 import { recording } from './transports.js'
 
 const electionTimeoutMs = 1000
@@ -223,4 +224,42 @@ test('aborted reads are released while apply is stalled', async () => {
   await clock.advance(150)
   expect(reachableFrom(node, new Set(signals))).toBe(false)
   expect(await stuck).toBe('request-timed-out')
+})
+
+test.each(['entries', 'a snapshot'])(
+  'a follower without space for %s rejects requests at once, until it has space',
+  async (needed) => {
+    const group = new SnapshotGroup('in-memory')
+    await group.start()
+    const id = await group.follower()
+    const [{ node }, disk, { clock }] = [group.member(id), group.disk(id), group]
+    await group.settled()
+    disk.capacityBytes = disk.usedBytes
+    await clock.complete(node.readIndex(), 50)
+    if (needed === 'a snapshot') group.network.isolate(id)
+    await group.write(100, 1000)
+    group.network.heal()
+    await clock.advance(2000)
+    await expect(clock.complete(node.readIndex(), 50)).rejects.toMatchObject({ code: 'no-leader' })
+    const write = node.propose(envelopeOf(payload), undefined)
+    await expect(clock.complete(write, 50)).rejects.toMatchObject({ code: 'no-space' })
+    disk.capacityBytes = Number.POSITIVE_INFINITY
+    await group.settled()
+    await group.write(1)
+    await clock.complete(node.readIndex(), 50)
+    await group.close()
+  },
+)
+
+test('a read that is already waiting fails when the disk turns out to be full', async () => {
+  const group = new SnapshotGroup('on-disk')
+  const leader = await group.start()
+  const id = await group.follower()
+  const disk = group.disk(id)
+  await group.settled()
+  disk.capacityBytes = disk.usedBytes
+  await group.clock.complete(leader.node.propose(envelopeOf(Buffer.alloc(100_000, 1)), undefined))
+  const read = group.clock.complete(group.member(id).node.readIndex(), 300)
+  await expect(read).rejects.toMatchObject({ code: 'no-leader' })
+  await group.close()
 })

@@ -42,17 +42,11 @@ const maxPendingBytes = 4 * 1024 ** 3
 interface ProposalsOptions
   extends Pick<
     NodeContext,
-    | 'memberId'
-    | 'raft'
-    | 'stall'
-    | 'clock'
-    | 'limits'
-    | 'timeoutMs'
-    | 'stateStorage'
-    | 'onWork'
-    | 'transport'
+    'memberId' | 'raft' | 'clock' | 'limits' | 'timeoutMs' | 'stateStorage' | 'onWork' | 'transport'
   > {
   readonly encoder: ProposalEncoder
+  /** Returns an error while a full disk keeps this member from storing entries. */
+  readonly spaceError: () => MetastoreError | undefined
 }
 
 /**
@@ -152,7 +146,7 @@ export class Proposals {
     const { signal } = options
     const rejection = signal?.aborted
       ? writeCanceledError(signal.reason)
-      : (this.#options.stall.error ??
+      : (this.#options.spaceError() ??
         this.#pending.admissionError(envelope.bytes.length + proposalOverheadBytes))
     if (rejection !== undefined) return Promise.reject(rejection)
     const timeoutMs = Math.min(

@@ -1,4 +1,5 @@
 import { abortable, CancelSource } from '../../../base/async/cancel-signal.js'
+import { isNoSpace } from '../../../base/disk/io-errors.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import { noMember } from '../../raft/index.js'
@@ -41,6 +42,8 @@ export class SnapshotReceiver {
   #staged: Staged | undefined
   #submitted: Staged | undefined
   #installing: Promise<void> | undefined
+  /** The index of the last snapshot that did not fit on the disk. */
+  #unstoredIndex = 0
   #stopped = false
 
   constructor(options: SnapshotReceiverOptions) {
@@ -84,6 +87,13 @@ export class SnapshotReceiver {
   /** Called on every tick. Reports progress to the sender. */
   tick(nowMs: number): void {
     this.#current?.tick(nowMs)
+  }
+
+  /** Set until this member has caught up with a snapshot for which it had no space. */
+  get spaceError(): MetastoreError | undefined {
+    const index = this.#unstoredIndex
+    const isBehind = index > 0 && index > this.#options.raft.logStatus.commit
+    return isBehind ? new MetastoreError('no-space') : undefined
   }
 
   /** Whether a snapshot can be submitted to Raft. */
@@ -184,6 +194,9 @@ export class SnapshotReceiver {
       state = await this.#stage(incoming, decoded)
       incoming.noteProgress()
       await this.#waitForInstallation(incoming, state)
+    } catch (error) {
+      if (isNoSpace(error)) this.#unstoredIndex = incoming.request.snapshot.index
+      throw error
     } finally {
       await state?.discard()
       this.#current = undefined
