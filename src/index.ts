@@ -16,5 +16,5 @@ export {
 } from './embed/testing/metastore-cluster.js'
 /** Requests and responses of the store, each with `create`, `encode` and `decode`. */
 export * as messages from './messages.js'
-export type { CallOptions, StorageStatus } from './store/store.js'
+export type { CallOptions, SnapshotCallOptions, StorageStatus } from './store/store.js'
 export type { WatchSink } from './store/watch/watch-stream.js'

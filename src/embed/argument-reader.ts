@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import { type CancelSignal, CancelSource, isSignal } from '../base/async/cancel-signal.js'
 import { MetastoreError } from '../base/errors/errors.js'
-import type { MembersOptions } from '../store/store.js'
+import type { MembersOptions, SnapshotCallOptions } from '../store/store.js'
 import type { WatchSink } from '../store/watch/index.js'
 import { Compare, CompareTarget } from '../wire/index.js'
 import type { Field, MessageFields } from '../wire/message-fields.js'
@@ -31,7 +31,7 @@ type Values = Readonly<Record<string, unknown>>
 
 /** Validated request options. */
 export interface CheckedOptions {
-  readonly values: Omit<MembersOptions, 'signal'>
+  readonly values: Omit<MembersOptions & SnapshotCallOptions, 'signal'>
   readonly signal: ProgramSignal | undefined
 }
 
@@ -79,7 +79,7 @@ export class ArgumentReader {
   }
 
   /** `flags` lists the boolean options. The caller must release the returned signal. */
-  options(value: unknown, flags: readonly (keyof MembersOptions)[] = []): CheckedOptions {
+  options(value: unknown, flags: readonly (keyof CheckedOptions['values'])[] = []): CheckedOptions {
     return this.#withPath(() => {
       if (value === undefined) return { values: {}, signal: undefined }
       this.#path.push('options')

@@ -40,8 +40,8 @@ function checkStep({ maxRequestBytes, onSinkFailure, processRef }: CheckedStoreO
           readerFor,
         )
     }
-    const optionsAt = takes === 'nothing' || takes === 'linearizable' ? 0 : 1
-    const flags = takes === 'linearizable' ? [takes] : []
+    const flags = takes === 'linearizable' || takes === 'allowStale' ? [takes] : []
+    const optionsAt = takes === 'nothing' || flags.length > 0 ? 0 : 1
     /** Returns the arguments that come before the options. */
     const readRequest = (reader: ArgumentReader, [request]: readonly unknown[]) => {
       if (typeof takes === 'object') return [reader.message(request, takes)]
@@ -72,9 +72,9 @@ async function* stream<Response>(
   options: () => CheckedOptions,
   open: (options: CallerOptions) => AsyncIterable<Response>,
 ): AsyncGenerator<Response, void> {
-  const { signal } = options()
+  const { values, signal } = options()
   try {
-    yield* open(signal ? { signal: signal.source, caller: program } : asProgram)
+    yield* open({ ...values, ...(signal && { signal: signal.source }), caller: program })
   } finally {
     signal?.release()
   }

@@ -320,6 +320,14 @@ export interface WatchStatus {
   readonly behind: number
 }
 
+export interface SnapshotCallOptions extends CallOptions {
+  /**
+   * Whether to skip the linearizable read, so that a member without a quorum returns what it has.
+   * Defaults to false.
+   */
+  readonly allowStale?: boolean
+}
+
 export interface MembersOptions extends CallOptions {
   /**
    * Whether to wait until all previously acknowledged changes are applied locally. Defaults to
@@ -431,11 +439,12 @@ export interface Store {
   ): Promise<GetPrefixSizesResponse>
   /**
    * Streams an etcd-compatible backup of this member: the file's chunks, then its SHA-256. The
-   * state is captured at the first iteration and pinned until iteration ends. Writes are not
-   * blocked.
-   * @throws MetastoreError `too-many-requests` if the reader stalls while other snapshots wait
+   * state is captured at the first iteration, after a linearizable read, and pinned until iteration
+   * ends. Writes are not blocked. Without a quorum, pass `allowStale: true`.
+   * @throws MetastoreError the errors of a linearizable read, or `too-many-requests` if the reader
+   * stalls while other snapshots wait
    */
-  snapshot(options?: CallOptions): AsyncIterable<SnapshotResponse>
+  snapshot(options?: SnapshotCallOptions): AsyncIterable<SnapshotResponse>
   readonly auth: Auth
   readonly cluster: Cluster
   /** Each probe rejects if a linearizable read, or a write, would fail. */

@@ -42,8 +42,8 @@ interface MethodOptions {
   readonly takes?: Takes
 }
 
-/** `linearizable` is given among the options. A `sink` receives the responses of a watch stream. */
-type Takes = 'nothing' | 'linearizable' | 'targetId' | 'sink'
+/** `linearizable` and `allowStale` are given among the options. A `sink` receives the responses of a watch stream. */
+type Takes = 'nothing' | 'linearizable' | 'allowStale' | 'targetId' | 'sink'
 
 /** What `npm run generate` derives from a row with `embedded`. */
 export interface EmbeddedMethod {
@@ -160,7 +160,7 @@ const table: MethodTable = {
     HashKV: read('root', ['maintenance/hashkv'], { embedded: 'hashKv', withoutQuorum: true }),
     Snapshot: read('root', ['maintenance/snapshot'], {
       embedded: 'snapshot',
-      takes: 'nothing',
+      takes: 'allowStale',
       onLearner: true,
       withoutQuorum: true,
     }),

@@ -62,10 +62,12 @@ const snapshot = {
     {
       name: 'save',
       summary: 'Save a snapshot of a running server',
-      details: 'Uses the first endpoint to respond. Authentication requires the root role.',
+      details:
+        'Uses the first endpoint that passes a linearizable read. Authentication requires the root role.',
       operands: [file],
       flags: [
         flag('--include-records', 'Also save topic records, in <file>.records'),
+        flag('--allow-stale', 'If no endpoint has a quorum, save what the first one has'),
         backupKeyFlag,
         dryRunFlag,
         resultJsonFlag,

@@ -8,9 +8,9 @@ import { SnapshotResponse } from '../../wire/index.js'
 import { encodeSnapshot } from '../backup/index.js'
 import type { StoreContext } from '../context.js'
 import type { CapturedContents, Pause } from '../mvcc/index.js'
-import type { CallOptions } from '../store.js'
+import type { SnapshotCallOptions } from '../store.js'
 
-type SnapshotsParts = Pick<StoreContext, 'state' | 'members' | 'clock' | 'nextTurn'>
+type SnapshotsParts = Pick<StoreContext, 'state' | 'node' | 'members' | 'clock' | 'nextTurn'>
 
 /** What a snapshot needs in addition, if later log entries are to be replayed on top of it. */
 export interface BaseState {
@@ -26,7 +26,7 @@ export interface BaseState {
   readonly applyState: Buffer
 }
 
-export interface SnapshotOptions extends CallOptions {
+export interface SnapshotOptions extends SnapshotCallOptions {
   /** Called before the first response, with the state at the snapshot's log index. */
   readonly onBaseState?: ((state: BaseState) => void) | undefined
 }
@@ -49,6 +49,7 @@ export class Snapshots {
 
   /** See {@link Store.snapshot}. */
   async *read(options: SnapshotOptions = {}): AsyncGenerator<SnapshotResponse, void> {
+    if (options.allowStale !== true) await this.#parts.node.readIndex(options)
     const turn = this.#open.acquire(1, options)
     if (turn !== undefined) await turn
     const source = this.#encode(options)

@@ -327,7 +327,7 @@ export const storeMethods = {
   snapshot: {
     name: 'snapshot',
     path: '/etcdserverpb.Maintenance/Snapshot',
-    takes: 'nothing',
+    takes: 'allowStale',
     isStream: true,
   },
   moveLeader: {

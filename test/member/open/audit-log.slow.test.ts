@@ -137,6 +137,7 @@ test('logs downloads from every source, whether permitted or denied', async () =
   expect(lines.filter((line) => /Snapshot|Export|Range/.test(line.action))).toMatchObject([
     { action, ...byRoot },
     { action: 'Topics.ExportRecords', ...byRoot, topic: 't', partition: 0, offset: 0 },
+    { action: 'KV.Range', author: 'ann', outcome: 'denied' },
     { action, author: 'ann', outcome: 'denied' },
     { action, ...byRoot },
     { action, address: 'embedded', outcome: 'ok' },

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { bytes } from '../../support/requests.js'
 import { collect } from '../backup/memory-file.js'
-import { StoreCluster } from '../store-cluster.js'
+import { idOf, StoreCluster } from '../store-cluster.js'
 
 test('stalled readers keep their snapshots until others wait, and never hold up compaction', async () => {
   await using cluster = await StoreCluster.start({}, 1)
@@ -21,4 +21,19 @@ test('stalled readers keep their snapshots until others wait, and never hold up 
   )
   const outcomes = await cluster.wait(Promise.all(rest))
   expect(outcomes.filter((outcome) => outcome !== 'complete')).toEqual(['too-many-requests'])
+})
+
+test('a member that is cut off returns a snapshot only with allowStale, and catches up first once it can', async () => {
+  await using cluster = await StoreCluster.start()
+  const [leader, follower] = [await cluster.leader(), await cluster.follower()]
+  const hasWrite = async (options = {}) => {
+    const responses = await cluster.wait(collect(follower.snapshot(options)))
+    return Buffer.concat(responses.map(({ blob }) => blob)).includes('the latest write')
+  }
+  cluster.network.isolate(idOf(follower))
+  await cluster.wait(leader.put({ key: bytes('k'), value: bytes('the latest write') }))
+  await expect(hasWrite()).rejects.toMatchObject({ code: 'request-timed-out' })
+  expect(await hasWrite({ allowStale: true })).toBe(false)
+  cluster.network.heal()
+  expect(await hasWrite()).toBe(true)
 })

@@ -15,7 +15,11 @@ export function auditStep(log: AuditLog): Step {
       const [argument, options] = args
       if (isRead && !isDownload(action, argument)) return next(...args)
       const request =
-        takes === 'nothing' ? undefined : takes === 'targetId' ? { targetId: argument } : argument
+        takes === 'nothing' || takes === 'allowStale'
+          ? undefined
+          : takes === 'targetId'
+            ? { targetId: argument }
+            : argument
       const { reason } = (options ?? {}) as CallOptions
       const call = { action, request, reason }
       if (isStream) return recordedStream(log, call, next(...args) as AsyncIterable<unknown>)

@@ -27,7 +27,10 @@ export function maintenanceRoutes(store: Store, versions: Versions): Route[] {
     unary(MaintenanceService.status, () => statusOf(store, versions)),
     storeRoute(MaintenanceService.hash, (_request, options) => store.hash(options)),
     storeRoute(MaintenanceService.hashKv, (request, options) => store.hashKv(request, options)),
-    streamingRoute(MaintenanceService.snapshot, (_request, options) => store.snapshot(options)),
+    // As in etcd, this needs no quorum. With one, the permission check has just caught up.
+    streamingRoute(MaintenanceService.snapshot, (_request, options) =>
+      store.snapshot({ ...options, allowStale: true }),
+    ),
     storeRoute(MaintenanceService.alarm, (request, options) => store.alarm(request, options)),
     storeRoute(MaintenanceService.downgrade, (request, options) =>
       store.downgrade(request, options),

@@ -34,6 +34,9 @@ import { existsAt, isRecords, saveBackupTo } from './snapshot-objects.js'
 /** For one page of records. Outlasts the server's wait for a partition leader. */
 const timeoutMs = 30_000
 
+const staleWarning =
+  'no endpoint passed a linearizable read, so the snapshot may miss acknowledged writes'
+
 /** Entries that identify an archive, a data directory or the folder around one. */
 const memberEntries = ['owners', 'continuous', 'member.json', 'data/member.json', 'metastore.yaml']
 
@@ -70,8 +73,10 @@ export async function saveSnapshot(
       progress.show(`saving: ${counted(records, 'record')}`)
       return page
     })
+  const onStale = () => printProblem(process.stderr, staleWarning)
+  const stale = command.flags['allow-stale'] && { onStale }
   const source: Omit<SaveBackupOptions, 'files' | 'path'> = {
-    responses: readSnapshot(endpoints, options, signal),
+    responses: readSnapshot(endpoints, { ...options, ...stale }, signal),
     onProgress: (writtenBytes: number, totalBytes: number) =>
       progress.showBytes(writtenBytes, totalBytes),
     exportRecords,

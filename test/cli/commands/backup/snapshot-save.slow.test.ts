@@ -1,10 +1,14 @@
 import { mkdir, readdir } from 'node:fs/promises'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { MetastoreCluster } from '../../../../src/index.js'
+import { AlarmAction, AlarmType } from '../../../../src/wire/index.js'
+import { collect } from '../../../store/backup/memory-file.js'
 import { Authority, writeIdentity } from '../../../support/certificates.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { bytes } from '../../../support/requests.js'
 import { interruptedSnapshotCommand, snapshotCommand } from '../../../support/snapshot-command.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
+import { waitFor } from '../../../support/wait-for.js'
 
 test('only root can save a snapshot over TLS with authentication enabled', async () => {
   await using folder = await temporaryFolder('save')
@@ -32,6 +36,54 @@ test('only root can save a snapshot over TLS with authentication enabled', async
   expect(printed).toMatch(/\r[1-9]\d% of 7\.\d MiB.*\r100% of 7\.\d MiB/s)
   const [, status] = await snapshotCommand('status', `${backups}/saved.db`)
   expect(status).toMatch(/changes: 8\n.*users: 2\n.*checksum: valid/s)
+})
+
+test('a member without a quorum is passed over, and saved only with --allow-stale', async () => {
+  await using folder = await temporaryFolder('save')
+  await using cluster = await MetastoreCluster.create()
+  const [a, b] = [cluster.member('a'), cluster.member('b')]
+  await a.client.put('k', 'old')
+  cluster.partition(['a'], ['b', 'c'])
+  const others = [b, cluster.member('c')]
+  await waitFor('a new leader', () =>
+    others.some(({ store }) => store.getRaftStatus().state === 'leader'),
+  )
+  await b.client.put('k', 'new')
+  const save = (members: (typeof a)[], ...more: string[]) =>
+    snapshotCommand(
+      'save',
+      `${folder.path}/saved.db`,
+      '--endpoints',
+      members.flatMap(({ endpoints }) => endpoints).join(),
+      '--command-timeout=2s',
+      ...more,
+    )
+
+  expect(await save([a])).toEqual([1, expect.stringContaining('add --allow-stale')])
+  expect(await readdir(folder.path)).toEqual([])
+  for (const more of [[], ['--allow-stale']]) {
+    const [code, printed] = await save([a, b], ...more)
+    expect([code, printed]).toEqual([0, expect.stringContaining('saved revision 3')])
+    expect(printed).not.toContain('may miss')
+  }
+  const stale = expect.stringMatching(/may miss acknowledged writes.*saved revision 2/s)
+  expect(await save([a], '--allow-stale')).toEqual([0, stale])
+  const embedded = a.store.snapshot({ allowStale: true })
+  expect(await collect(embedded)).not.toEqual([])
+})
+
+test('a learner that is current, and a member under NOSPACE, need no --allow-stale', async () => {
+  await using folder = await temporaryFolder('save')
+  await using server = await createMetastore()
+  const save = () =>
+    snapshotCommand('save', `${folder.path}/saved.db`, '--endpoints', server.endpoints.join())
+  await server.store.alarm({ action: AlarmAction.ACTIVATE, alarm: AlarmType.NOSPACE, memberId: 1n })
+  expect(await save()).toEqual([0, expect.stringContaining('saved revision 1')])
+  // Embedded servers cannot join as learners, so this one poses as a learner.
+  const { replicatedStore } = server
+  const status = { ...replicatedStore.getRaftStatus(), state: 'learner' as const }
+  vi.spyOn(replicatedStore, 'getRaftStatus').mockReturnValue(status)
+  expect(await save()).toEqual([0, expect.stringContaining('saved revision 1')])
 })
 
 test('a signal cancels the save and leaves no file', async () => {
