@@ -19,7 +19,7 @@ export async function verifyRecords(
   const ends = new Map<string, number>()
   const problems: string[] = []
   let [missing, expired, trimmed] = [0, 0, 0]
-  const runs = await reader.runs(timeline)
+  const runs = await reader.retainedRuns(timeline)
   const firstMs = runs[0]?.startMs ?? 0
   /** The last run that continues a chain whose start was deleted. */
   let resumed: RecordRunId | undefined
@@ -47,7 +47,7 @@ export async function verifyRecords(
   // Retention may have deleted the first runs meanwhile.
   if (
     missing + problems.length > 0 &&
-    (await reader.runs(timeline))[0]?.startMs !== runs[0]?.startMs
+    (await reader.retainedRuns(timeline))[0]?.startMs !== runs[0]?.startMs
   )
     return verifyRecords(target, timeline, report, signal)
   for (const problem of problems) report(problem)

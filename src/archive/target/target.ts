@@ -90,7 +90,8 @@ export interface Target {
   size(name: string, options?: TargetOptions): Promise<number | undefined>
   /**
    * Returns the sorted names of all objects and folders directly in `folder`, without the folder's
-   * own name or slashes. `''` is the top level. A folder that does not exist is empty.
+   * own name or slashes. `''` is the top level. A folder that does not exist is empty. A listed
+   * folder may be empty too, as in a versioned bucket whose objects there are all deleted.
    */
   list(folder: string, options?: TargetOptions): Promise<string[]>
   /** Deletes an object or an empty folder, if it exists. Leaves any other folder alone. */

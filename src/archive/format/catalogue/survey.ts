@@ -43,6 +43,7 @@ export interface Stretch {
 /** The files of one timeline. Its size depends on the number of runs, not of segments. */
 export interface ArchiveContents {
   readonly timeline: string
+  /** Those that have a file. The folder of a deleted run may still be listed. */
   readonly runs: readonly RunId[]
   readonly manifests: readonly RunManifest[]
   readonly stretches: readonly Stretch[]
@@ -105,11 +106,12 @@ export class ArchiveReader {
       const manifest = hasManifest
         ? await reader.#manifest(runKey(run), decodeRun, problems)
         : undefined
-      return { manifest, stretches: stretchesOf(segments, manifest?.after.timeMs ?? 0) }
+      const isStored = hasManifest || segments.length > 0
+      return { isStored, manifest, stretches: stretchesOf(segments, manifest?.after.timeMs ?? 0) }
     })
     return {
       timeline,
-      runs,
+      runs: runs.filter((_, at) => found[at]?.isStored),
       manifests: found.flatMap(({ manifest }) => manifest ?? []),
       stretches: found.flatMap(({ stretches }) => stretches),
       bases,

@@ -25,11 +25,10 @@ import {
   parseSegmentName,
   type RunId,
   runFolder,
-  runKey,
-  runManifestName,
 } from '../files/names.js'
 import { trimRecordRuns } from '../records/record-cleanup.js'
 import { findExpired, recordsName } from './expiry.js'
+import { deleteRunFolder } from './run-folder.js'
 
 export interface RetentionOptions {
   readonly target: Target
@@ -101,9 +100,11 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
     .filter(({ writer, position }) => isOwn(writer, position.index, position.index))
   const snapshots = await deleteBases(earlier, expired, listing, options)
   let segments = 0
-  for (const run of survey.runs) {
+  // Unlike the survey, the listing includes empty folders.
+  const runs = listing.runs.filter(({ timeline }) => timeline === origin.timeline)
+  for (const run of runs) {
     // The caller may still be writing to its last run.
-    const isOpen = run === survey.runs.findLast(({ writer }) => writer === origin.writer)
+    const isOpen = run === runs.findLast(({ writer }) => writer === origin.writer)
     segments += await trimRun(run, anchor.position.index, isOwn, isOpen, options)
   }
   await trimMemberLists(anchor, others, options)
@@ -212,8 +213,7 @@ async function trimRun(
   )
   const isEmpty = expired.length === segments.length
   if (isEmpty && !isOpen && isOwn(run.writer, run.afterIndex, run.afterIndex)) {
-    if (names.includes(runManifestName)) await target.delete(runKey(run), { signal })
-    await target.delete(folder, { signal })
+    await deleteRunFolder(target, folder, names, signal)
   }
   return expired.length
 }

@@ -3,6 +3,7 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
 import { inParallel } from '../catalogue/survey.js'
+import { deleteRunFolder } from '../cleanup/run-folder.js'
 import type { BaseManifest } from '../files/manifests.js'
 import { dateOf } from '../files/names.js'
 import { segmentTargetBytes } from '../files/segment.js'
@@ -89,15 +90,13 @@ export async function trimRecordRuns(
   let deleted = 0
   for (const run of expired) {
     const folder = recordRunFolder(run)
-    const names = (await target.list(folder, { signal })).filter((name) =>
-      /\.(seg|part)$/.test(name),
-    )
-    await inParallel(names, signal, (name, signal) =>
+    const names = await target.list(folder, { signal })
+    const segments = names.filter((name) => /\.(seg|part)$/.test(name))
+    await inParallel(segments, signal, (name, signal) =>
       target.delete(`${folder}/${name}`, { signal }),
     )
-    await target.delete(recordRunKey(run), { signal })
-    await target.delete(folder, { signal })
-    deleted += names.length
+    await deleteRunFolder(target, folder, names, signal)
+    deleted += segments.length
   }
   return deleted
 }

@@ -36,12 +36,22 @@ export class RecordReader {
     this.#signal = signal
   }
 
-  /** Oldest first. Each continues what earlier ones hold. */
+  /** Oldest first. Each continues what earlier ones hold. The folder of a deleted run may still be listed. */
   async runs(timeline: string): Promise<RecordRunId[]> {
     return (await this.#target.list(archiveFolder, { signal: this.#signal }))
       .flatMap((name) => parseRecordRunName(name) ?? [])
       .filter((run) => run.timeline === timeline)
       .sort((a, b) => a.startMs - b.startMs)
+  }
+
+  /** Like {@link runs}, from the first one that still has a file. */
+  async retainedRuns(timeline: string): Promise<RecordRunId[]> {
+    const runs = await this.runs(timeline)
+    for (const [at, run] of runs.entries()) {
+      const names = await this.#target.list(recordRunFolder(run), { signal: this.#signal })
+      if (names.some((name) => !name.endsWith('.part'))) return runs.slice(at)
+    }
+    return []
   }
 
   /** Oldest first, and a merged segment before those that it covers. */
