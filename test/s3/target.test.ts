@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto'
+import crypto, { randomBytes } from 'node:crypto'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { openRawTarget, openTarget } from '../../src/archive/target/index.js'
 import { chunksOf, testTargetContract } from '../archive/target/target-contract.js'
@@ -15,8 +15,11 @@ afterEach(() => vi.unstubAllEnvs())
 
 testTargetContract(open)
 
-test('a large object is uploaded in parts', async () => {
+test.each([0, 1] as const)('a large object is uploaded in parts (FIPS: %i)', async (fips) => {
+  const mode = vi.spyOn(crypto, 'getFips').mockReturnValue(fips)
+  onTestFinished(() => mode.mockRestore())
   const target = await open()
+  await target.put('small', Buffer.of(1))
   const bytes = randomBytes(17 * 1024 * 1024)
   await target.put('large', chunksOf(bytes.subarray(0, 5), bytes.subarray(5)))
   expect(await target.get('large')).toEqual(bytes)

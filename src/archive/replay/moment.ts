@@ -24,7 +24,7 @@ export async function lastMomentOf(
       }
     }
   } catch (error) {
-    if (!hasCode(error, 'data-corrupt', 'backup-denied')) throw error
+    if (!hasCode(error, 'data-corrupt')) throw error
   }
   return timeMs || undefined
 }

@@ -16,7 +16,7 @@ import {
   skippingUnreadable,
   trustsStepBack,
 } from '../format/index.js'
-import { ObjectFile, type Target } from '../target/index.js'
+import { isAccessFailure, ObjectFile, type Target } from '../target/index.js'
 import { rejectFutureTime } from './archive-end.js'
 import { replayToTime } from './replay-to-time.js'
 import { Replayer } from './replayer.js'
@@ -96,7 +96,7 @@ interface Skipped {
   readonly error: MetastoreError
 }
 
-/** An unreachable snapshot may be back soon, so it must neither change the result nor make it final. */
+/** An unreachable or denied snapshot may be back soon, so it must neither change the result nor make it final. */
 async function replay(options: ReplayOptions & { readonly plan: Plan }): Promise<Replayed> {
   const skipped: Skipped[] = []
   try {
@@ -106,12 +106,18 @@ async function replay(options: ReplayOptions & { readonly plan: Plan }): Promise
     return { ...replayed, damagedBases: describeSkipped(options.target, skipped) }
   } catch (error) {
     const isOfArchive = hasCode(error, 'data-corrupt', 'time-not-recorded', 'backup-not-found')
-    throw isOfArchive ? (skipped.find(isOutage)?.error ?? error) : error
+    const outage = skipped.find(isOutage)?.error
+    if (!isOfArchive || outage === undefined || error === outage) throw error
+    if (outage.code === 'backup-unreachable') throw outage
+    // A denial may last, so the error still says what can be restored.
+    const denial = error.message.includes(outage.message) ? '' : `${outage.message}; `
+    throw new MetastoreError(outage.code, denial + error.message, { cause: outage })
   }
 }
 
+/** {@link skippingUnreadable} keeps the target's error as the cause. */
 function isOutage({ error }: Skipped): boolean {
-  return error.code === 'backup-unreachable'
+  return [error, error.cause].some(isAccessFailure)
 }
 
 function describeSkipped(target: Target, skipped: readonly Skipped[]): string[] {
@@ -186,7 +192,7 @@ async function firstUsableBase(
     } catch (error) {
       if (!hasCode(error, 'data-corrupt', 'backup-unreachable')) throw error
       // If the manifest is unreachable too, the whole target is down.
-      if (applyState === undefined && isOutage({ base, error })) throw error
+      if (applyState === undefined && error.code === 'backup-unreachable') throw error
       skipped.push({ base, error })
     }
   }

@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import * as v from 'valibot'
 import { type BaseId, type BaseManifest, readBaseManifest } from '../../archive/format/index.js'
+import { isAccessFailure } from '../../archive/target/index.js'
 import { Mutex } from '../../base/async/mutex.js'
 import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
 import { parseJson } from '../../base/encoding/parse-json.js'
@@ -115,9 +116,10 @@ export class ArchiveMemory {
       if (base !== this.#seen.base) return
       const missing = this.#missing
       if (missing === undefined) {
-        if (base !== undefined && !(await this.#mayHaveHeld(bases, base, signal))) {
-          // A shutdown may have cut the comparison short. The next start repeats it.
-          if (signal.aborted) return
+        const mayHaveHeld = base && (await this.#mayHaveHeld(bases, base, signal))
+        if (base !== undefined && !mayHaveHeld) {
+          // A shutdown or a failed read may have cut the comparison short. The next start repeats it.
+          if (signal.aborted || mayHaveHeld === undefined) return
           await this.#lose(base)
         }
       } else if (bases.some((each) => isSame(each, missing)) || (await this.#isDismissed())) {
@@ -132,21 +134,26 @@ export class ArchiveMemory {
     return this.#startup.environment.disk.fileSystem
   }
 
-  /** Retention deletes a base only while two later ones stay. A wrong clock can date those earlier. */
+  /**
+   * Retention deletes a base only while two later ones stay. A wrong clock can date those earlier.
+   * Returns undefined if a read fails.
+   */
   async #mayHaveHeld(
     bases: readonly BaseId[],
     base: BaseId,
     signal: AbortSignal,
-  ): Promise<boolean> {
+  ): Promise<boolean | undefined> {
     const later = bases.filter(({ snapshot }) => snapshot > base.snapshot)
     if (later.length >= 2 || bases.some((each) => isSame(each, base))) return true
     const { backupTarget } = this.#startup
     const { index } = this.#seen
     if (bases.length < 2 || backupTarget === undefined || index === undefined) return false
     for (const each of bases.toReversed()) {
-      const manifest = await readBaseManifest(backupTarget, each, signal).catch(() => undefined)
-      if (manifest === undefined) return false
-      if (manifest.position.index > index) return true
+      try {
+        if ((await readBaseManifest(backupTarget, each, signal)).position.index > index) return true
+      } catch (error) {
+        return isAccessFailure(error) ? undefined : false
+      }
     }
     return false
   }

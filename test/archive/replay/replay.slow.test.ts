@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest'
 import { applyRetention, type Point, readCatalogue } from '../../../src/archive/format/index.js'
 import {
   describeUncertainty,
+  lastMomentOf,
   replayArchive,
   verifyArchive,
 } from '../../../src/archive/replay/index.js'
@@ -186,9 +187,12 @@ test('an unreadable object fails only the replays that need it, and not as corru
   for (const method of ['get', 'size'] as const) {
     const read = target[method].bind(target)
     target[method] = async (name, options) => {
-      if (!denied.some((each) => name.includes(each))) return read(name, options)
+      if (!denied.some((each) => name.endsWith(each))) return read(name, options)
       throw new MetastoreError('backup-denied', `cannot read ${name}`)
     }
+  }
+  target.stream = async function* (name: string, options) {
+    yield await target.get(name, options)
   }
   expect((await replay()).revision).toBe(3)
   denied.push(segment)
@@ -291,6 +295,34 @@ test('an unreachable snapshot is not replaced by one that gives other roles', as
   await expect(replay({ kind: 'revision', revision: 2 })).rejects.toMatchObject(unreachable)
   failing.add(newer).delete(older)
   await expect(replayTo(1500)).rejects.toMatchObject(unreachable)
+})
+
+test('a denied snapshot is not replaced by one that gives other roles', async () => {
+  const { target, cluster, replay } = await setUp()
+  const older = await cluster.base()
+  await cluster.segment(put(1), addRole('without a time'))
+  await cluster.base()
+  const stream = target.stream.bind(target)
+  target.stream = async function* (name: string, options) {
+    if (name === older) throw new MetastoreError('backup-denied', `cannot read ${name}`)
+    yield* stream(name, options)
+  }
+  await expect(replay({ kind: 'revision', revision: 2 })).rejects.toMatchObject({
+    code: 'backup-denied',
+  })
+})
+
+test('a denied segment does not end a revision early', async () => {
+  const { target, cluster, replay } = await setUp()
+  await cluster.base()
+  await cluster.segment(put(10))
+  await cluster.segment(put(20))
+  const replayed = await replay({ kind: 'revision', revision: 2 })
+  expect(await lastMomentOf(target, replayed, undefined)).toBe(20)
+  target.get = () => Promise.reject(new MetastoreError('backup-denied'))
+  await expect(lastMomentOf(target, replayed, undefined)).rejects.toMatchObject({
+    code: 'backup-denied',
+  })
 })
 
 test('a snapshot that changes after it was verified is not loaded', async () => {

@@ -1,4 +1,4 @@
-import { readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../../src/archive/format/index.js'
 import { openTarget } from '../../../src/archive/target/index.js'
@@ -62,6 +62,16 @@ test('the newest usable records are restored, and no consumer is left ahead of t
 
   expect((await restore('file', `${archive}/${newer[0]}`))[1]).toContain('offsets of 1 consumer')
   expect(await offsetsIn('file')).toEqual({ 0: 0, 1: 0 })
+
+  const unreadable = `${archive}/metastore-2999-01-01T00-00-00.000Z.db`
+  await mkdir(`${unreadable}/entry`, { recursive: true })
+  expect(await restore('beside', `${archive}/${older}`)).toEqual([
+    0,
+    expect.stringContaining(
+      `cannot read the backups beside this snapshot: cannot read ${unreadable}`,
+    ),
+  ])
+  await rm(unreadable, { recursive: true })
 
   // As retention leaves the last snapshot with records.
   const manifests = await readdir(`${archive}/continuous`)

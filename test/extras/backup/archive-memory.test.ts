@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { encodeBase } from '../../../src/archive/format/index.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 
@@ -42,6 +43,18 @@ test.for([
   await memory.noteBase({ ...base, position: { index: 20 } })
   await memory.beginListing(50, signal)(others)
   expect(memory.isMissing).toBe(isMissing)
+})
+
+test('a denied manifest does not make the backup count as missing', async () => {
+  const get = () => Promise.reject(new MetastoreError('backup-denied'))
+  const memory = new ArchiveMemory({
+    configuration: {},
+    environment: { logger: silentLogger },
+    backupTarget: { locate: () => '', get },
+  })
+  await memory.noteBase({ ...base, position: { index: 20 } })
+  await memory.beginListing(50, signal)(['a', 'b'].map((snapshot) => ({ ...base, snapshot })))
+  expect(memory.isMissing).toBe(false)
 })
 
 test('a comparison that a shutdown interrupts reports nothing, and forgets nothing', async () => {

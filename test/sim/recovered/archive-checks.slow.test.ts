@@ -88,3 +88,20 @@ test('a snapshot that cannot be read is not taken for a damaged one', async () =
   await site.cluster.advance(200_000)
   expect(statusOf(site).gaps).toBe(0)
 })
+
+test.for([
+  ['backup-denied', /-records-.*seg$/, 'cannot read'],
+  ['backup-failed', /-records-.*run$/, 'cannot read'],
+  ['backup-denied', /^restores$/, 'no usable continuous backup'],
+] as const)(
+  'a restore fails with %s for %s, and can be repeated',
+  async ([code, pattern, error]) => {
+    const site = await archived()
+    site.cluster.wipeDisk('a')
+    site.cluster.bucket.readError = (name) => (pattern.test(name) ? code : undefined)
+    await expect(site.seed('a', 'backup')).rejects.toThrow(error)
+    site.cluster.bucket.readError = () => undefined
+    await site.bringBack('a')
+    await site.expectRecords('first', 'second')
+  },
+)

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { readCatalogue } from '../../../src/archive/format/index.js'
+import { applyRetention, readCatalogue } from '../../../src/archive/format/index.js'
 import { verifyArchive } from '../../../src/archive/replay/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { describeArchive, summarizeArchive } from '../../../src/domain/problems/archive-summary.js'
@@ -62,8 +62,10 @@ function damage({ cluster: { bucket } }: TopicSite, key: string) {
   bucket.objects.set(key, bytes)
 }
 
-async function problemsOf({ cluster }: TopicSite): Promise<string[]> {
-  const target = readerOf(cluster.bucket.objects)
+async function problemsOf(
+  { cluster }: TopicSite,
+  target = readerOf(cluster.bucket.objects),
+): Promise<string[]> {
   const problems = []
   await verifyArchive({
     target,
@@ -385,6 +387,38 @@ test('--verify fails once the records are only in files that a copy of the archi
   expect(await problemsOfCopy()).toEqual([expect.stringContaining('1 were only in .records files')])
 })
 
+test('the folders of deleted runs, which a versioned bucket may list, are not runs', async () => {
+  const site = await archived(['first'], brief)
+  await site.cluster.advance(200_000)
+  await archive(site, 'second')
+  await site.cluster.advance(200_000)
+  const { objects, uploaded } = site.cluster.bucket
+  const [current, all] = [readerOf(objects), readerOf(uploaded)]
+  const isRun = (name: string) => /-\d{16}$/.test(name)
+  const emptied = new Set((await all.list('continuous')).filter(isRun))
+  for (const name of await current.list('continuous')) emptied.delete(name)
+  expect([...emptied].filter((name) => name.includes('-records-')).length).toBeGreaterThan(0)
+  const deleted: string[] = []
+  const versioned = {
+    ...current,
+    list: async (folder: string) =>
+      [...(await current.list(folder)), ...(folder === 'continuous' ? emptied : [])].sort(),
+    delete: async (name: string) => void deleted.push(name),
+  }
+  expect(await problemsOf(site, versioned)).toEqual([])
+  // Each deletion would add a delete marker.
+  const [{ periods }] = (await readCatalogue(versioned)).timelines
+  const origin = periods.at(-1).bases.at(-1)
+  await applyRetention({
+    target: versioned,
+    origin,
+    retentionMs: 1,
+    everyMs: 1,
+    nowMs: momentAgo(site),
+  })
+  expect(deleted.filter((name) => emptied.has(name.split('/')[1]))).toEqual([])
+})
+
 test('retention keeps the segments while the snapshots have damaged records', async () => {
   const site = await archived(['first'], brief)
   const done = new Set()
@@ -468,23 +502,30 @@ test('going back in time finds records that have since expired on the disk', asy
   await site.expectRecords('first', 'second')
 })
 
-test('an unreadable segment does not keep the keys from being restored', async () => {
+test('the keys are restored once a segment that stays unreadable is moved away', async () => {
   const site = await archived(['first', 'second'])
   const [key] = filesWith(site, 'second')
-  site.cluster.bucket.readError = (name) => (name === key ? 'backup-failed' : undefined)
-  await site.loseAll()
+  const { bucket } = site.cluster
+  site.cluster.wipeDisk('a')
+  bucket.readError = (name) =>
+    name === key && bucket.objects.has(key) ? 'backup-failed' : undefined
+  await expect(site.seed('a', 'backup')).rejects.toThrow(key)
+  bucket.objects.delete(key)
+  await site.bringBack('a')
   expect(await read(site.cluster, 'a', 'key')).toBe('value')
   await site.expectRecords('first')
-  expect(warningsOf(site)).toContainEqual(expect.stringContaining('skipped damaged topic records'))
 })
 
 test('a restore fails while it may not read the saved records, and can be repeated', async () => {
   const site = await archived(['first'], { flags: ['--backup-every=1m'] })
   await put(site.cluster, 'a', 'key', 'later')
   await site.cluster.advance(70_000)
+  await put(site.cluster, 'a', 'key', 'latest')
+  await site.cluster.advance(70_000)
   site.cluster.wipeDisk('a')
-  site.cluster.bucket.readError = (name) =>
-    name.endsWith('.db.records') ? 'backup-denied' : undefined
+  const saved = [...site.cluster.bucket.objects.keys()].filter((key) => key.endsWith('.records'))
+  expect(saved.length).toBeGreaterThan(1)
+  site.cluster.bucket.readError = (name) => (name === saved.at(-1) ? 'backup-denied' : undefined)
   await expect(site.seed('a', 'backup')).rejects.toThrow(/cannot read .*\.db\.records/)
   site.cluster.bucket.readError = () => undefined
   await site.bringBack('a')

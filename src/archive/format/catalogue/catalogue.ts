@@ -6,7 +6,7 @@ import { claimKey, type RecoveryClaim, readClaim } from '../files/claim.js'
 import { type CurrentRecord, currentKey, readCurrent } from '../files/current.js'
 import { readLineage, type TimelineLineage, timelineLineageKey } from '../files/lineage.js'
 import type { BaseManifest } from '../files/manifests.js'
-import { archiveFolder, snapshotDateMs } from '../files/names.js'
+import { archiveFolder, baseKey, snapshotDateMs } from '../files/names.js'
 import type { Position } from '../files/position.js'
 import { type Contents, contentsOf, findHistories, type WriterSet } from './histories.js'
 import { type ArchiveContents, ArchiveReader, type Listing, type Stretch } from './survey.js'
@@ -49,6 +49,8 @@ export interface Timeline {
   readonly isMarked?: true
   /** Set if one of its files could not be read, so that it may hold more than is shown. */
   readonly unreadable?: MetastoreError | undefined
+  /** Set if that file may be its newest base, so that its latest keys and records are unknown. */
+  readonly unreadableEnd?: MetastoreError | undefined
 }
 
 export interface Catalogue {
@@ -68,12 +70,10 @@ const maxListings = 3
 /**
  * Lists what an archive can restore. A listing is not atomic, so one that races with a writer or
  * with retention can show a fault that never existed. A fault is therefore listed twice.
- * @throws the error of an unreadable file only if nothing can be restored
+ * @throws the error of an unreadable file if it is needed to choose a timeline, or nothing can be restored
  */
 export async function readCatalogue(target: Target, signal?: AbortSignal): Promise<Catalogue> {
-  const catalogue = await skippingUnreadable(target, (skipping, unreadable) =>
-    listUntilStable(skipping, unreadable, signal),
-  )
+  const catalogue = await listUntilStable(target, signal)
   const { timelines } = catalogue
   const failure = timelines.findLast(({ unreadable }) => unreadable !== undefined)?.unreadable
   if (failure !== undefined && timelines.every(({ periods }) => periods.length === 0)) throw failure
@@ -82,12 +82,13 @@ export async function readCatalogue(target: Target, signal?: AbortSignal): Promi
 
 async function listUntilStable(
   target: Target,
-  unreadable: Unreadable,
   signal: AbortSignal | undefined,
 ): Promise<Catalogue> {
   let seen: string[] = []
   for (let listings = 1; ; listings++) {
-    const catalogue = await listOnce(target, unreadable, signal)
+    const catalogue = await skippingUnreadable(target, (skipping, failures) =>
+      listOnce(target, skipping, failures, signal),
+    )
     const faults = catalogue.timelines
       .flatMap(({ id, gaps, periods }) =>
         periods.length === 0 ? id : gaps.map(({ after }) => `${id} ${after.index}`),
@@ -98,12 +99,14 @@ async function listUntilStable(
   }
 }
 
+/** The files that choose the timeline are read from `target`, because nothing can stand in for them. */
 async function listOnce(
   target: Target,
+  skipping: Target,
   failures: Unreadable,
   signal: AbortSignal | undefined,
 ): Promise<Catalogue> {
-  const reader = new ArchiveReader(target, signal)
+  const reader = new ArchiveReader(skipping, signal)
   const listing = await reader.list()
   const plain = new Set(listing.files)
   const timelines: Timeline[] = []
@@ -124,7 +127,7 @@ async function listOnce(
     const survey: ArchiveContents = (await reader.survey(listing, id).catch(report)) ?? empty
     const lineageKey = timelineLineageKey(id)
     const lineage = listing.keys.has(lineageKey)
-      ? await readLineage(target, lineageKey, signal).catch(report)
+      ? await readLineage(skipping, lineageKey, signal).catch(report)
       : undefined
     const ancestryKey = timelineAncestryKey(id)
     const ancestry =
@@ -146,6 +149,10 @@ async function listOnce(
         lineage,
         ancestry,
         unreadable,
+        unreadableEnd:
+          timeline.periods.length === 0
+            ? unreadable
+            : newerBaseFailure(timeline, survey, listing, failures),
         ...(isMarked && { isMarked }),
       })
     }
@@ -161,6 +168,18 @@ async function listOnce(
   })
   timelines.sort((a, b) => startMsOf(a) - startMsOf(b))
   return { timelines, current, claim, snapshots, problems }
+}
+
+function newerBaseFailure(
+  { periods }: Timeline,
+  { timeline }: ArchiveContents,
+  { bases }: Listing,
+  failures: Unreadable,
+): MetastoreError | undefined {
+  const newest = periods.at(-1)?.bases.at(-1)?.snapshot ?? ''
+  return bases
+    .filter((base) => base.timeline === timeline && base.snapshot > newest)
+    .flatMap((base) => failures.get(baseKey(base)) ?? [])[0]
 }
 
 /** When the timeline's oldest base was taken. */

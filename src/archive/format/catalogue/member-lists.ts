@@ -56,8 +56,8 @@ export async function findMemberLists(
 
 /**
  * Returns the members at the end of a timeline, or undefined if no intact file has them. In place of
- * a damaged, missing or denied file, it reads the next older list or base.
- * @throws `program-too-old`; `backup-denied` if no other file is usable; any other error of the target
+ * a damaged or missing file, it reads the next older list or base.
+ * @throws `program-too-old`; `backup-denied` unless another file is as new; any other error of the target
  */
 export async function readLatestMembers(
   target: Target,
@@ -65,16 +65,17 @@ export async function readLatestMembers(
   signal?: AbortSignal,
 ): Promise<readonly ArchivedMember[] | undefined> {
   const lists = await findMemberLists(target, unforkedId(timeline), signal)
-  let denial: MetastoreError | undefined
+  let denial: { error: MetastoreError; index: number } | undefined
   for (const source of bestSources(timeline, lists)) {
+    if (denial !== undefined && source.index < denial.index) break
     try {
       return await readMembers(target, source, signal)
     } catch (error) {
-      if (hasCode(error, 'backup-denied')) denial ??= error
+      if (hasCode(error, 'backup-denied')) denial ??= { error, index: source.index }
       else if (!hasCode(error, 'data-corrupt', 'backup-not-found')) throw error
     }
   }
-  if (denial !== undefined) throw denial
+  if (denial !== undefined) throw denial.error
   return undefined
 }
 

@@ -7,7 +7,8 @@ export type Unreadable = ReadonlyMap<string, MetastoreError>
 /**
  * Runs `read` with a target on which an object that is denied, as in cold storage, counts as damaged,
  * so that the reader does without it where it can. If it cannot, the error has the target's code again.
- * Not for a reader that writes or deletes by what it finds.
+ * Only for a reader that gets the same result from another file, or reports what it has not seen. Never
+ * for one that carries on with less after damage, or that writes or deletes by what it finds.
  */
 export async function skippingUnreadable<T>(
   target: Target,

@@ -45,11 +45,7 @@ export function restoreLineageKey({ clusterId, revision }: RestoredStart): strin
 
 /** The restores that recorded a lineage. Their clusters may have served without archiving anything. */
 export async function listRestores(target: Target, signal?: AbortSignal): Promise<RestoredStart[]> {
-  const names = await target.list('restores', { signal }).catch((error: unknown) => {
-    // A restore that cannot use the folder warns when it fails to record its own lineage.
-    if (!hasCode(error, 'backup-denied', 'backup-failed')) throw error
-    return []
-  })
+  const names = await target.list('restores', { signal })
   return names.flatMap((name) => {
     const [, id, revision] = /^lineage-([\da-f]{1,16})-(\d{1,15})$/.exec(name) ?? []
     return id === undefined ? [] : { clusterId: BigInt(`0x${id}`), revision: Number(revision) }

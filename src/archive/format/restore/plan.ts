@@ -37,6 +37,9 @@ export function planRestore(catalogue: Catalogue, point: Point, timelineId?: str
     const message = `timeline ${timeline.id} cannot be restored: it has no snapshot${causes}`
     throw new MetastoreError(timeline.unreadable?.code ?? 'data-corrupt', message)
   }
+  // A base can be ahead of the segments.
+  if (timeline.unreadableEnd !== undefined && compare(timeline.end, point) < 0)
+    throw timeline.unreadableEnd
   // A position that a wrong clock has dated ahead precedes whatever a later one precedes.
   const witnesses = point.kind === 'time' ? witnessesOf(timeline, point.timeMs) : []
   const hasReached = (position: Position) =>

@@ -1,6 +1,7 @@
-import { planRestore, probePlan, readCurrent } from '../../../archive/format/index.js'
+import { planRestore, probePlan } from '../../../archive/format/index.js'
 import type { FoundArchive } from '../../../member/decide/facts.js'
 import { recordsPathOf } from '../../../topics/backup/index.js'
+import { readRaisedStarts } from '../restore/raised-starts.js'
 import { isBehind, isOfRival } from './problems.js'
 import type { Rehearsal, Standing } from './view.js'
 
@@ -14,9 +15,7 @@ export async function rehearse(
   if (source === undefined || isOfRival(chosen) || isBehind(chosen)) return chosen
   const { target, catalogue, timeline } = source
   try {
-    // A restore skips these if it may not read them, and then knows nothing of earlier restores.
-    await readCurrent(target, signal)
-    await target.list('restores', { signal })
+    await readRaisedStarts(target, signal)
     const plan = planRestore(catalogue, { kind: 'latest' }, timeline.id)
     const recordsBytes = await target.size(recordsPathOf(plan.bases[0]?.snapshot ?? ''), { signal })
     // Topic records can be read only with their own snapshot.

@@ -12,8 +12,8 @@ export async function readRaisedStarts(
   signal?: AbortSignal,
 ): Promise<RestoredStart[]> {
   const forks = await readAllRecovered(target, signal).catch((error: unknown) => {
-    // The file may be another cluster's, and a restore does not depend on it.
-    if (!hasCode(error, 'backup-denied', 'backup-failed', 'backup-key')) throw error
+    // The file may be another cluster's, with another key.
+    if (!hasCode(error, 'backup-key')) throw error
     return []
   })
   // No restore continues a recovery, so its cluster ID must match none.

@@ -39,12 +39,12 @@ export interface SavedHistory {
   readonly timeline?: string | undefined
   /** The last stamp to read, so that several members restore the same records. */
   readonly throughMs?: number | undefined
+  /** Set if the catalogue may lack some of its backups, because a file could not be read. */
+  readonly unreadable?: MetastoreError | undefined
 }
 
 export interface RecordsQuery {
   readonly target: Target
-  /** Replaces `target` for segments. */
-  readonly segments?: Target
   /** Newest first. A later one is read only for partitions that a recovery has left out of those before. */
   readonly histories: readonly SavedHistory[]
   readonly wanted: Standings
@@ -65,7 +65,7 @@ export interface Base {
 export interface RecordsPlan extends SavedCopies {
   /** The newest one that was read. */
   readonly base: Base | undefined
-  /** Why newer snapshots, and why segments, were not used. */
+  /** The damage for which newer snapshots, and segments, were not used. */
   readonly failures: readonly MetastoreError[]
   readonly damagedSegments: readonly MetastoreError[]
   /** The partitions that are only as recent as their snapshot. */
@@ -78,8 +78,13 @@ export interface RecordsPlan extends SavedCopies {
   readonly incomplete: readonly bigint[]
 }
 
+/**
+ * Does without damaged and missing files, but never without one that it fails to read: the offsets
+ * of its records would be used again.
+ * @throws MetastoreError an error of the target
+ */
 export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
-  const reader = new RecordReader(query.segments ?? query.target, query.signal)
+  const reader = new RecordReader(query.target, query.signal)
   const [failures, damagedSegments]: [MetastoreError[], MetastoreError[]] = [[], []]
   const open = new Map(query.wanted)
   const chosen = new Map<bigint, Copy & { readonly history: SavedHistory; currentMs: number }>()
@@ -87,6 +92,7 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
   let newest: Base | undefined
   for (const history of query.histories) {
     if (open.size === 0) break
+    if (history.unreadable !== undefined) throw history.unreadable
     const left = { ...query, wanted: new Map(open) }
     const base = await findBase(left, history, failures)
     newest ??= base
@@ -215,7 +221,7 @@ async function findBase(
     } catch (error) {
       // Retention may have deleted the files meanwhile.
       if (hasCode(error, 'backup-not-found')) continue
-      if (!hasCode(error, 'data-corrupt', 'backup-denied', 'backup-failed')) throw error
+      if (!hasCode(error, 'data-corrupt')) throw error
       failures.push(error)
     }
   }

@@ -7,6 +7,7 @@ import {
   snapshotDateMs,
 } from '../../../archive/format/index.js'
 import {
+  isAccessFailure,
   openObject,
   openTarget,
   splitLocation,
@@ -61,14 +62,15 @@ export async function restoreFromFile(
       ? undefined
       : await openTarget(folder, { files: disk.fileSystem, random, clock, keyFile })
   try {
-    // The restore needs only the file itself.
+    // The restore needs only the file itself, and its user may have access to nothing else.
     const warnings: string[] = []
     const skip = (error: unknown) => {
-      if (hasCode(error, 'backup-key'))
+      if (hasCode(error, 'backup-unreachable')) throw error
+      if (isAccessFailure(error) && warnings.length === 0)
         warnings.push(`cannot read the backups beside this snapshot: ${error.message}`)
       return undefined
     }
-    const siblings = target && (await readSiblings(target, name).catch(skip))
+    const siblings = target && (await readSiblings(target, name, skip).catch(skip))
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
       if (raisedBy === defaultRaise && !isLoader) warnings.push(unknownWarning)
@@ -87,7 +89,7 @@ export async function restoreFromFile(
       : []
     return {
       ...restored,
-      warnings: [...reuseWarnings(siblings, restored, raisedBy), ...unrecorded],
+      warnings: [...warnings, ...reuseWarnings(siblings, restored, raisedBy), ...unrecorded],
     }
   } finally {
     target?.close()
@@ -97,7 +99,11 @@ export async function restoreFromFile(
 const unknownWarning = `if the cluster has already been restored since this snapshot was saved, its revisions are now reused and watchers miss events; ${advise('bump-if-restored-before', { revisions: String(2 * defaultRaise), step: String(defaultRaise) })}`
 
 /** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */
-async function readSiblings(target: Target, own: string): Promise<Siblings | undefined> {
+async function readSiblings(
+  target: Target,
+  own: string,
+  skip: (error: unknown) => undefined,
+): Promise<Siblings | undefined> {
   const catalogue = await readCatalogue(target)
   const { timelines, snapshots } = catalogue
   if (timelines.length === 0 && snapshots.length < 2) return undefined
@@ -106,13 +112,12 @@ async function readSiblings(target: Target, own: string): Promise<Siblings | und
     // Damage to a newer snapshot is a usual reason to restore an older one.
     const snapshot = await openObject(target, name, {})
       .then((file) => EtcdSnapshot.open(file))
-      .catch((error: unknown) => {
-        if (hasCode(error, 'backup-key')) throw error
-      })
+      .catch(skip)
     if (snapshot === undefined) continue
     newerRevision = Math.max(newerRevision, snapshot.revision, snapshot.compactedRevision)
   }
-  return { catalogue, restores: await readRaisedStarts(target), newerRevision }
+  const restores = (await readRaisedStarts(target).catch(skip)) ?? []
+  return { catalogue, restores, newerRevision }
 }
 
 function usedRevisionOf(siblings: Siblings, restores: readonly RestoredStart[]): number {

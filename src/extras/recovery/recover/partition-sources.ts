@@ -87,12 +87,9 @@ export async function readSavedCopies(
   descent: Descent,
   wanted: Standings,
 ): Promise<SavedCopies> {
-  const plan = await planRecords({
+  return planRecords({
     ...shared,
     histories: await findHistories(shared, descent),
     wanted,
   })
-  const unread = plan.failures.find(({ code }) => code !== 'data-corrupt')
-  if (unread !== undefined) throw unread
-  return plan
 }

@@ -6,7 +6,7 @@ import {
   writeOffer,
 } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
-import { isAccessFailure } from '../../../archive/target/index.js'
+import { isAccessFailure, isTargetUnavailable } from '../../../archive/target/index.js'
 import type { SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import type { MemberEnvironment } from '../../../member/environment.js'
 import type { Machine } from '../ancestry/offers.js'
@@ -65,7 +65,7 @@ export class Register {
     if (facts.backup?.isContinuous) return (await this.#write(facts, probe)) === true
     if (this.#target === undefined || source !== 'backup' || facts.named) return false
     return probe(this.#target).catch((error: unknown) => {
-      if (!isAccessFailure(error)) throw error
+      if (!isAccessFailure(error) || isTargetUnavailable(error)) throw error
       return false
     })
   }

@@ -109,13 +109,16 @@ test.each(['backup-unreachable', 'backup-failed'] as const)(
   },
 )
 
-test('a denied file is an error only if no other is usable', async () => {
+test('a denied file is an error unless another is as new', async () => {
   const archive = new Archive()
   const cold = await archive.snapshot('b', 2)
   archive.failure = (name) => (name === cold ? new MetastoreError('backup-denied') : undefined)
   await expect(archive.sources()).rejects.toMatchObject({ code: 'backup-denied' })
   archive.memberList('a', 1)
-  expect(await archive.sources()).toEqual(['list a1'])
+  await expect(archive.sources()).rejects.toMatchObject({ code: 'backup-denied' })
+  const list = archive.memberList('b', 1)
+  archive.failure = (name) => (name === list ? new MetastoreError('backup-denied') : undefined)
+  expect(await archive.sources()).toEqual(['base 2'])
 })
 
 test("each fork has its own members, and retention keeps the other's", async () => {
