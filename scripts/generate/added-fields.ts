@@ -30,6 +30,7 @@ const addedFields: Record<string, readonly string[]> = {
     'bypassesQuota',
     'expiredGrant',
     'keepsTopics',
+    'limitsScan',
     'mayUseReservedPrefix',
     'requiredVersion',
   ],

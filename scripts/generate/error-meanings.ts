@@ -35,6 +35,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
     'Nothing was changed. Review the new diff, then [roll back](../guides/history.md#rollback) again.',
   'rollback-too-large':
     'Nothing was changed. [Roll back](../guides/history.md#rollback) smaller prefixes one at a time.',
+  'scan-too-large':
+    'Nothing was changed. A transaction that can write exceeds a [scan limit](limits.md#scans-in-a-write). Use fewer or smaller ranges, or read them in a separate request.',
   'time-not-recorded':
     'The time precedes the first revision with a [recorded time](../guides/history.md). Use a revision instead.',
   'invalid-auth-management':

@@ -4,6 +4,7 @@ import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
 import type { RaftNode } from '../consensus/driver/index.js'
 import type { Engine } from './engine/index.js'
+import type { ReadBudget } from './kv/read-budget.js'
 import type { Members, MemberVersions } from './membership/members.js'
 import type { Proposer } from './proposer.js'
 import type { Headers, ReplicatedState } from './replicated-state.js'
@@ -18,6 +19,7 @@ export interface StoreContext {
   readonly members: Members
   readonly versions: MemberVersions
   readonly budget: MemoryBudget
+  readonly reads: ReadBudget
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger

@@ -237,7 +237,7 @@ function connect(
   >,
 ): ReplicatedStore {
   const context = contextOf(options, state, node)
-  const { headers, members, budget, clock, nextTurn, logger } = context
+  const { headers, members, clock, nextTurn, logger } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
   const logMembers = () => startup.appliedLog?.setMembers(members.list())
@@ -311,7 +311,6 @@ function connect(
     memoryGuard,
     earlyCompactor,
     maxTxnOperations: limits.maxTxnOperations,
-    reads: new ReadBudget(budget.responses, nextTurn),
   })
 }
 
@@ -354,6 +353,7 @@ function contextOf(
   const voters = () => node.configuration.voters
   const time = new ClusterTime({ clock, wallClocks: options.wallClocks, logger, memberId, voters })
   const stamps = new Stamps({ time, versions, state, logger })
+  const reads = new ReadBudget(budget.responses, nextTurn)
   return {
     engine,
     state,
@@ -364,6 +364,7 @@ function contextOf(
       node,
       versions,
       stamps,
+      reads,
       state,
       maxRequestBytes,
       admitsGrowth,
@@ -371,6 +372,7 @@ function contextOf(
     members: new Members({ engine, configuration, staticMembers }),
     versions,
     budget,
+    reads,
     clock,
     random,
     logger,

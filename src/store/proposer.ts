@@ -17,6 +17,7 @@ import { internalHeader, trustedHeaderOf } from './proposal-rules/headers.js'
 import { isOwnWrite } from './proposal-rules/own-writes.js'
 import { withQuotaBypass } from './proposal-rules/quota-bypass.js'
 import { isTooLarge } from './proposal-rules/request-size.js'
+import { checkScan, type ScanCheckParts } from './proposal-rules/scan-limit.js'
 import type { Proposed } from './replicated-state.js'
 import type { Stamps } from './stamps.js'
 import type { CallerOptions } from './store.js'
@@ -35,6 +36,7 @@ type WriteOptions = ProposeOptions &
 
 export interface ProposerParts extends ProposalCheckParts {
   readonly node: RaftNode
+  readonly reads: ScanCheckParts['reads']
   readonly stamps: Stamps
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
@@ -74,7 +76,8 @@ export class Proposer {
   /**
    * Resolves with the command's response once it is durable and applied. Waits its turn while
    * too many writes are in flight or the engine has too many unflushed rows.
-   * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `no-space`, the
+   * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `no-space`,
+   * `scan-too-large`, the
    * errors of {@link RaftNode.propose}, and the errors of the command itself
    */
   propose<Response extends CommandResponse>(
@@ -148,11 +151,21 @@ export class Proposer {
     header: CommandHeader | undefined,
     options: WriteOptions,
   ): Promise<Response> {
-    if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
-    const { stamps } = this.#parts
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
+    const scanChecked = checkScan(this.#parts, command, options)
+    if (scanChecked === undefined) return this.#complete(command, options)
+    return scanChecked.then(() => this.#complete(command, options))
+  }
+
+  /** Adds the command's flags and stamp, and submits it. */
+  #complete<Response extends CommandResponse>(
+    command: Command,
+    options: WriteOptions,
+  ): Promise<Response> {
+    if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
+    const { stamps } = this.#parts
     const rejection = checkProposal(this.#parts, command, options.growthBytes)
     if (rejection !== undefined) return Promise.reject(rejection)
     if (stamps.appliesTo(command)) {

@@ -48,7 +48,6 @@ import { Changes } from './kv/changes.js'
 import { HistoryService } from './kv/history-service.js'
 import { Imports } from './kv/imports.js'
 import { RangeStreams } from './kv/range-streams.js'
-import type { ReadBudget } from './kv/read-budget.js'
 import {
   checkDeleteRange,
   checkPut,
@@ -116,7 +115,6 @@ export interface ReplicatedStoreParts
   readonly auth: AuthService
   readonly cluster: ClusterService
   readonly operations: OperationCounts
-  readonly reads: ReadBudget
   /** Maximum operations in each part of a transaction. etcd's default is 128. */
   readonly maxTxnOperations: number
 }

@@ -1,9 +1,9 @@
 import type { Caller } from '../base/caller.js'
 import type { Logger } from '../base/logging/logger.js'
-import { type ClockGlitch, type Command, CommandHeader, Stamp } from '../wire/index.js'
+import { type ClockGlitch, type Command, Stamp } from '../wire/index.js'
 import { GlitchDetector, glitchToleranceMs, type TimeReading } from './clock-glitches.js'
 import type { ClusterTime } from './cluster-time.js'
-import type { MemberVersions } from './membership/members.js'
+import { type MemberVersions, makeRequire } from './membership/members.js'
 import { type RevisionAtTime, type RevisionTimes, specOf } from './mvcc/index.js'
 import { clockGlitchVersion, historyVersion } from './mvcc/release.js'
 import type { ReplicatedState } from './replicated-state.js'
@@ -108,8 +108,7 @@ export class Stamps {
     })
     if (this.#isRecording && glitch === undefined) return
     // The first stamps raise the state's required version, which stops an older member.
-    const requiredVersion = glitch === undefined ? historyVersion : clockGlitchVersion
-    command.header = CommandHeader.create({ ...command.header, requiredVersion })
+    makeRequire(command, glitch === undefined ? historyVersion : clockGlitchVersion)
   }
 
   /** While a member is too old to apply it, a glitch is only known in memory. */

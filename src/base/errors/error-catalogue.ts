@@ -126,6 +126,7 @@ export const errorCatalogue = {
   'invalid-revision': row('InvalidArgument', 'invalid revision'),
   'rollback-conflict': row('FailedPrecondition', 'keys have changed since the preview'),
   'rollback-too-large': row('FailedPrecondition', 'rollback is too large'),
+  'scan-too-large': row('FailedPrecondition', 'transaction scans too much'),
   'too-few-brokers': row('FailedPrecondition', 'not enough brokers'),
   'too-many-replicas': row('FailedPrecondition', 'too many partition replicas on a broker'),
   'broker-in-use': row('FailedPrecondition', 'broker still hosts partitions'),

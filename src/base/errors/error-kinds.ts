@@ -95,6 +95,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'invalid-revision': 'final',
   'rollback-conflict': 'final',
   'rollback-too-large': 'final',
+  'scan-too-large': 'final',
   'too-few-brokers': 'final',
   'too-many-replicas': 'final',
   'broker-in-use': 'final',

@@ -19,9 +19,8 @@ import {
 } from '../mvcc/index.js'
 import type { ReadTurns } from '../mvcc/steps.js'
 import type { CallerOptions } from '../store.js'
-import type { ReadBudget } from './read-budget.js'
 
-type HistoryListParts = Pick<StoreContext, 'state' | 'proposer'> & { readonly reads: ReadBudget }
+type HistoryListParts = Pick<StoreContext, 'state' | 'proposer' | 'reads'>
 
 const defaultChanges = 100
 const maxChanges = 1000

@@ -4,9 +4,8 @@ import { RangeRequest, RangeResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import type { PinnedHistory } from '../mvcc/index.js'
 import type { RevisionReader } from '../store.js'
-import type { ReadBudget } from './read-budget.js'
 
-type Parts = Pick<StoreContext, 'state'> & { readonly reads: ReadBudget }
+type Parts = Pick<StoreContext, 'state' | 'reads'>
 
 export class PinningReader implements RevisionReader {
   readonly #parts: Parts

@@ -2,7 +2,6 @@ import { type Caller, program } from '../../base/caller.js'
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import type { ReadBudget } from '../kv/read-budget.js'
 import { singleKey } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 
@@ -11,7 +10,7 @@ const maxKeysOfLease = 20
 const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
 
-type LeasedParts = Pick<StoreContext, 'state' | 'node' | 'headers'> & { readonly reads: ReadBudget }
+type LeasedParts = Pick<StoreContext, 'state' | 'node' | 'headers' | 'reads'>
 
 /** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
 export async function readLeased(

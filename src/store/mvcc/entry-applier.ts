@@ -14,6 +14,7 @@ import { requiredVersionRow } from './rows/rows.js'
 import { runSteps, type Steps } from './steps.js'
 import type { AppliedMeta } from './stored-state.js'
 import type { AlarmTable } from './tables/alarm-table.js'
+import { scanTooLarge } from './writes/scan-limit.js'
 import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
 
 interface EntryApplierParts {
@@ -162,8 +163,13 @@ export class EntryApplier {
       compactedRevision: compactedRevision ?? previousRevision,
       quota,
     }
-    if (write.isResponseTooLarge)
-      return new Outcome(new MetastoreError('response-too-large'), revision, write)
+    if (write.isResponseTooLarge) {
+      const error =
+        write.eventCount > 0
+          ? new MetastoreError('response-too-large')
+          : scanTooLarge('return more than 256 MiB')
+      return new Outcome(error, revision, write)
+    }
     if (compactedRevision === undefined) return new Outcome(response, revision, write)
     const compaction = { revision: compactedRevision, previousRevision }
     return new Outcome(response, revision, write, compaction)

@@ -4,10 +4,11 @@ import type { MemberVersions } from '../membership/members.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Disk, storageErrorOf } from './disk-space.js'
 import { flagReservedPrefix } from './reserved-prefix.js'
+import { flagScanLimit } from './scan-limit.js'
 import { skippedReadOf } from './skipped-revisions.js'
 
 export interface ProposalCheckParts extends Disk {
-  readonly versions: Pick<MemberVersions, 'rejectionOf'>
+  readonly versions: Pick<MemberVersions, 'rejectionOf' | 'isRequired' | 'allSupport'>
   readonly state: Pick<ReplicatedState, 'keyValues'>
 }
 
@@ -23,7 +24,8 @@ export function checkProposal(
 ): MetastoreError | undefined {
   const storageError = storageErrorOf(parts, command, growthBytes)
   if (storageError !== undefined) return storageError
-  // The flag raises the required version, so it comes before the version check.
+  // The flags raise the required version, so they come before the version check.
   flagReservedPrefix(parts.state.keyValues, command)
+  flagScanLimit(parts.versions, command)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
 }

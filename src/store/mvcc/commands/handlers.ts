@@ -57,6 +57,7 @@ import type { Steps } from '../steps.js'
 import { encodeLease } from '../tables/lease-table.js'
 import { recordAttributes, recordMembership } from '../tables/member-record.js'
 import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollback-plan.js'
+import { requireBoundedScan } from '../writes/scan-limit.js'
 import { executeTxn } from '../writes/txn.js'
 import type { CommandContext, CommandResult } from './command-spec.js'
 import { clearQuotaAlarms, freeBytes, rejectionOfGrowth } from './quota.js'
@@ -80,7 +81,9 @@ export function* applyDeleteRange(
 export function* applyTxn(
   { write, readable }: CommandContext,
   request: TxnRequest,
+  command: Command,
 ): Steps<CommandResult> {
+  if (command.header?.limitsScan === true) yield* requireBoundedScan(write, readable, request)
   return { response: yield* executeTxn({ reader: write, write, readable }, request) }
 }
 

@@ -34,7 +34,7 @@ export interface Walk {
   /** The revision to read at. */
   readonly revision: number
   readonly reverse?: boolean
-  /** Maximum keys to examine, including deleted ones. */
+  /** Maximum keys to examine, including deleted ones that cannot be skipped. */
   readonly limit: number
 }
 
@@ -439,11 +439,13 @@ export class KeyIndex {
     let slot = this.#slot
     let looked = 0
     for (let at = this.#leafAt; at <= lastLeaf; at++, slot = 0) {
-      const { records, size } = this.#leaves[at] as Leaf
-      const bound = at === lastLeaf ? lastSlot : size
+      const leaf = this.#leaves[at] as Leaf
+      const bound = at === lastLeaf ? lastSlot : leaf.size
       this.#leafAt = at
-      for (; slot < bound; slot++) {
-        const record = records[slot] as number
+      for (; ; slot++) {
+        slot = leaf.nextSlot(this.records, slot, revision)
+        if (slot >= bound) break
+        const record = leaf.records[slot] as number
         if (looked++ === limit) return this.records.key(record)
         const version = this.versionAt(record, revision)
         if (version >= 0 && !visit(record, version)) return this.records.key(record)
@@ -465,10 +467,12 @@ export class KeyIndex {
     let slot = this.#slot
     let looked = 0
     for (let at = this.#leafAt; at >= firstLeaf; at--) {
-      const { records } = this.#leaves[at] as Leaf
+      const leaf = this.#leaves[at] as Leaf
       const bound = at === firstLeaf ? firstSlot : 0
-      for (slot--; slot >= bound; slot--) {
-        const record = records[slot] as number
+      for (;;) {
+        slot = leaf.previousSlot(this.records, slot, revision)
+        if (slot < bound) break
+        const record = leaf.records[slot] as number
         if (looked++ === limit) return keyAfter(this.records.key(record))
         const version = this.versionAt(record, revision)
         if (version >= 0 && !visit(record, version)) return keyAfter(this.records.key(record))

@@ -1,7 +1,11 @@
+import { firstIndex } from '../../../base/collections/collections.js'
 import type { KeyRecords } from './key-records.js'
 
 /** Larger leaves take longer to insert into; smaller ones are split more often. */
 export const leafCapacity = 256
+
+/** A leaf is sparse if it has this many slots for each key that is not deleted. */
+const sparseSlotsPerKey = 8
 
 /** A run of adjacent keys. */
 export class Leaf {
@@ -13,10 +17,40 @@ export class Leaf {
    */
   readonly digests = new Uint32Array(leafCapacity)
   sharedBytes = 0
-  size = 0
-  liveCount = 0
   /** No key changed after this revision. */
   changedAt = 0
+  #size = 0
+  #liveCount = 0
+  /** Built when a sparse leaf is walked. Whatever moves, adds or deletes a key sets one of the counts. */
+  #liveSlots: number[] | undefined
+
+  get size(): number {
+    return this.#size
+  }
+
+  set size(size: number) {
+    this.#size = size
+    this.#liveSlots = undefined
+  }
+
+  get liveCount(): number {
+    return this.#liveCount
+  }
+
+  set liveCount(count: number) {
+    this.#liveCount = count
+    this.#liveSlots = undefined
+  }
+
+  /** The first slot from `slot` whose key may exist at `revision`, or {@link size}. */
+  nextSlot(records: KeyRecords, slot: number, revision: number): number {
+    return this.#isSparseAt(revision) ? (this.#liveSlot(records, slot, 0) ?? this.#size) : slot
+  }
+
+  /** The last slot before `slot` whose key may exist at `revision`, or -1. */
+  previousSlot(records: KeyRecords, slot: number, revision: number): number {
+    return this.#isSparseAt(revision) ? (this.#liveSlot(records, slot, -1) ?? -1) : slot - 1
+  }
 
   /** Counts the keys in the slots [from, to) that are not deleted. */
   countLive(records: KeyRecords, from: number, to: number): number {
@@ -27,5 +61,25 @@ export class Leaf {
       if (records.createRevision(this.records[slot] as number) > 0) count++
     }
     return count
+  }
+
+  #isSparseAt(revision: number): boolean {
+    return this.#liveCount * sparseSlotsPerKey <= this.#size && this.changedAt <= revision
+  }
+
+  /** The live slot at `offset` from the first one that is not below `slot`. */
+  #liveSlot(records: KeyRecords, slot: number, offset: number): number | undefined {
+    if (this.#liveCount === 0) return undefined
+    this.#liveSlots ??= this.#findLiveSlots(records)
+    const slots = this.#liveSlots
+    return slots[firstIndex(slots.length, (at) => (slots[at] as number) >= slot) + offset]
+  }
+
+  #findLiveSlots(records: KeyRecords): number[] {
+    const slots: number[] = []
+    for (let slot = 0; slot < this.#size; slot++) {
+      if (records.createRevision(this.records[slot] as number) > 0) slots.push(slot)
+    }
+    return slots
   }
 }

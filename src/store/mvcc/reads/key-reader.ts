@@ -1,5 +1,10 @@
-import type { ByteString } from '../../../base/encoding/bytes.js'
-import { EncodedKeyValues, KeyValue, KeyValueFieldWriter } from '../../../wire/index.js'
+import { type ByteString, emptyBuffer } from '../../../base/encoding/bytes.js'
+import {
+  EncodedKeyValues,
+  encodeKeyValues,
+  KeyValue,
+  KeyValueFieldWriter,
+} from '../../../wire/index.js'
 import { type CorruptionSink, corruptionIn } from '../../engine/engine.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import type { RowCache } from '../rows/row-cache.js'
@@ -30,6 +35,8 @@ export interface KeyReader extends CorruptionSink {
 export const bytesPerTurn = 4 * 1024 * 1024
 /** Estimated size of a key's revisions, tags and lengths in a response. */
 const fieldOverheadBytes = 24
+/** The heap that a decoded key-value takes beyond its bytes. */
+export const keyOverheadBytes = 256
 
 export interface Take {
   /** The revision to read at. */
@@ -39,6 +46,8 @@ export interface Take {
   /** Size limit; at least one key is always read. Unlimited by default. */
   readonly maxBytes?: number
   readonly reverse?: boolean
+  /** Charged for the rows instead of the reader's share. */
+  readonly share?: ByteShare
 }
 
 export interface Taken {
@@ -88,6 +97,58 @@ export function findVersion(
   if (row === undefined) return undefined
   if (isNewest) cache.add(record, row)
   return KeyValue.fromEncoded(row)
+}
+
+/** What compares, filters and sorts need of a key, other than its value. */
+export type Facts = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version' | 'lease'>
+
+/** The latest version is served from the index alone. */
+export function factsOf(reader: KeyReader, record: number, version: number): Facts {
+  if (version > 0) return readVersion(reader, record, version)
+  const { records } = reader.index
+  return {
+    createRevision: records.createRevision(record),
+    modRevision: records.main(record),
+    version: records.version(record),
+    lease: records.lease(record),
+  }
+}
+
+/** Reads a version without its value, and charges it to the reader's share. */
+export function readName(reader: KeyReader, record: number, past: number): KeyValue {
+  const { createRevision, modRevision, version, lease } = factsOf(reader, record, past)
+  const key = reader.index.records.key(record)
+  const name = KeyValue.of({ key, value: emptyBuffer, createRevision, modRevision, version, lease })
+  reader.share?.take(name.encoded.length + keyOverheadBytes)
+  return name
+}
+
+/** Reads keys that exist at `revision`, in the given order. */
+export function* readRecords(
+  reader: KeyReader,
+  records: readonly number[],
+  revision: number,
+  keysOnly: boolean,
+): Steps<EncodedKeyValues> {
+  const { index, keysPerTurn } = reader
+  const fields: Buffer[] = []
+  for (let at = 0; at < records.length; ) {
+    if (at > 0) yield* otherWork(reader)
+    const found = new FoundVersions(reader)
+    const names: KeyValue[] = []
+    const end = Math.min(at + keysPerTurn, records.length)
+    for (let bytes = 0; at < end && bytes < bytesPerTurn; at++) {
+      const record = records[at] as number
+      const version = index.versionAt(record, revision)
+      const ownBytes = versionBytes(index, record, version)
+      bytes += ownBytes
+      if (keysOnly) names.push(readName(reader, record, version))
+      else found.add(record, version, ownBytes)
+    }
+    if (keysOnly) fields.push(...encodeKeyValues(names).fields)
+    else fields.push(yield* found.read(reader.share))
+  }
+  return new EncodedKeyValues(fields, records.length)
 }
 
 /** Counts the keys in the span at `revision`. */
@@ -141,7 +202,13 @@ export function* walkKeys(
 export function* readKeys(
   reader: KeyReader,
   span: KeySpan,
-  { revision, limit, maxBytes = Number.POSITIVE_INFINITY, reverse = false }: Take,
+  {
+    revision,
+    limit,
+    maxBytes = Number.POSITIVE_INFINITY,
+    reverse = false,
+    share = reader.share,
+  }: Take,
 ): Steps<Taken> {
   const { index, keysPerTurn } = reader
   const fields: Buffer[] = []
@@ -165,7 +232,7 @@ export function* readKeys(
       rest = reverse ? { start: span.start, end: next } : { start: next, end: span.end }
     }
     try {
-      if (found.size > 0) fields.push(yield* found.read())
+      if (found.size > 0) fields.push(yield* found.read(share))
     } catch (error) {
       const hasMore = next !== undefined && !isFull && (limit === 0 || count < limit)
       if (hasMore && maxBytes === Number.POSITIVE_INFINITY) {
@@ -243,8 +310,8 @@ class FoundVersions {
   }
 
   /** Returns the encoded `kvs` fields of a RangeResponse. */
-  *read(): Steps<Buffer> {
-    this.#reader.share?.take(this.bytes + this.size * fieldOverheadBytes)
+  *read(share: ByteShare | undefined): Steps<Buffer> {
+    share?.take(this.bytes + this.size * fieldOverheadBytes)
     if (this.#missing.length === 0) return this.#copyCached()
     const { cache } = this.#reader
     // Copy the cached rows first, since they may be evicted during the read.

@@ -1,7 +1,6 @@
-import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import {
-  type EncodedKeyValues,
-  KeyValue,
+  EncodedKeyValues,
+  type KeyValue,
   keyValuesIn,
   type RangeRequest,
   SortOrder,
@@ -11,18 +10,20 @@ import type { KeySpan } from '../key-index/key-index.js'
 import { Rejection } from '../rejection.js'
 import type { RevisionGaps } from '../rows/revision-gaps.js'
 import { runSteps, type Steps } from '../steps.js'
+import { chosenRange, isChosen, passesFilters } from './chosen-range.js'
 import type { CommittedReader } from './committed-reader.js'
 import {
   countKeys,
   type KeyReader,
+  keyOverheadBytes,
   readKey,
   readKeys,
-  readVersion,
+  readName,
   spanOf,
   type Take,
   walkKeys,
 } from './key-reader.js'
-import { sortInTurns } from './sort.js'
+import { Scratch } from './scratch.js'
 
 /** A range response without its header. */
 export interface RangeResult {
@@ -40,9 +41,6 @@ export interface Readable {
   /** Absent during apply, whose outcome must be the same in releases that know no gaps. */
   readonly gaps?: RevisionGaps | undefined
 }
-
-/** The heap that a decoded key-value takes beyond its bytes. */
-const keyOverheadBytes = 256
 
 class EncodedRange implements RangeResult {
   #decoded: readonly KeyValue[] | undefined
@@ -67,6 +65,7 @@ export function* executeRange(
   reader: KeyReader,
   readable: Readable,
   request: RangeRequest,
+  scratch?: Scratch,
 ): Steps<RangeResult> {
   const revision = checkedRevision(request.revision, readable)
   if (request.rangeEnd.length === 0) return rangeOfKey(reader, revision, request)
@@ -74,8 +73,14 @@ export function* executeRange(
   if (request.countOnly) {
     return { keyValues: [], more: false, count: yield* countKeys(reader, span, revision) }
   }
-  if (isFiltered(request) || request.sortTarget !== SortTarget.KEY) {
-    return yield* chosenRange(reader, revision, request, span)
+  if (isChosen(request)) {
+    const choice = { request, span, revision, scratch: scratch ?? new Scratch(reader) }
+    const { chosen, more } = yield* chosenRange(reader, choice)
+    const count = yield* countKeys(reader, span, revision)
+    if (chosen instanceof EncodedKeyValues) return new EncodedRange(chosen, more, count)
+    // The response is a copy, because these keys are not adjacent in memory.
+    reader.share?.take(chosen.reduce((sum, { encoded }) => sum + encoded.length, 0))
+    return { keyValues: chosen, more, count }
   }
   const reverse = request.sortOrder === SortOrder.DESCEND
   const take = { revision, limit: Math.max(request.limit, 0), reverse }
@@ -98,35 +103,10 @@ export function rangeOfKey(
 ): RangeResult {
   const keyValue = readKey(reader, request.key, revision)
   if (keyValue === undefined) return { keyValues: [], more: false, count: 0 }
-  const isWanted = !request.countOnly && (!isFiltered(request) || passes(request)(keyValue))
+  const isWanted = !request.countOnly && passesFilters(request, keyValue)
   const shown = request.keysOnly ? keyValue.withoutValue() : keyValue
   if (isWanted) reader.share?.take(shown.encoded.length)
   return { keyValues: isWanted ? [shown] : [], more: false, count: 1 }
-}
-
-/** Executes a range that has revision filters or a sort target other than the key. */
-function* chosenRange(
-  reader: KeyReader,
-  revision: number,
-  request: RangeRequest,
-  span: KeySpan,
-): Steps<RangeResult> {
-  const isByValue = request.sortTarget === SortTarget.VALUE
-  const isSorted = request.sortTarget !== SortTarget.KEY
-  const reverse = !isSorted && request.sortOrder === SortOrder.DESCEND
-  const take = { revision, limit: takeForUnorderedSort(request) ?? 0, reverse }
-  let keyValues: readonly KeyValue[]
-  if (request.keysOnly && !isByValue) keyValues = (yield* readNames(reader, span, take)).keyValues
-  else keyValues = (yield* readDecoded(reader, span, take)).keyValues
-  const count = take.limit > 0 ? yield* countKeys(reader, span, revision) : keyValues.length
-  if (isFiltered(request)) keyValues = keyValues.filter(passes(request))
-  if (isSorted) keyValues = yield* sortInTurns(keyValues, comparator(request), reader.pause)
-  const more = request.limit > 0 && keyValues.length > request.limit
-  if (more) keyValues = keyValues.slice(0, request.limit)
-  if (request.keysOnly && isByValue) keyValues = keyValues.map((each) => each.withoutValue())
-  // The response is a copy, because these keys are not adjacent in memory.
-  reader.share?.take(keyValues.reduce((sum, { encoded }) => sum + encoded.length, 0))
-  return { keyValues, more, count }
 }
 
 function* readDecoded(
@@ -139,28 +119,15 @@ function* readDecoded(
   return { keyValues: keyValuesIn(keyValues.fields), rest }
 }
 
-/** Reads keys without values. Latest versions are served from the index alone. */
+/** Reads keys without values. */
 function* readNames(
   reader: KeyReader,
   span: KeySpan,
   take: Take,
 ): Steps<{ keyValues: readonly KeyValue[]; rest: KeySpan | undefined }> {
-  const { records } = reader.index
   const keyValues: KeyValue[] = []
   const rest = yield* walkKeys(reader, span, take, (record, version) => {
-    const keyValue =
-      version > 0
-        ? readVersion(reader, record, version).withoutValue()
-        : KeyValue.of({
-            key: records.key(record),
-            value: emptyBuffer,
-            createRevision: records.createRevision(record),
-            modRevision: records.main(record),
-            version: records.version(record),
-            lease: records.lease(record),
-          })
-    reader.share?.take(keyValue.encoded.length + keyOverheadBytes)
-    keyValues.push(keyValue)
+    keyValues.push(readName(reader, record, version))
   })
   return { keyValues, rest }
 }
@@ -177,53 +144,6 @@ export function checkedRevision(asked: number, readable: Readable): number {
 /** Whether results are in ascending key order. */
 function isInKeyOrder({ sortTarget, sortOrder }: RangeRequest): boolean {
   return sortTarget === SortTarget.KEY && sortOrder !== SortOrder.DESCEND
-}
-
-function isFiltered(request: RangeRequest): boolean {
-  return (
-    request.minModRevision !== 0 ||
-    request.maxModRevision !== 0 ||
-    request.minCreateRevision !== 0 ||
-    request.maxCreateRevision !== 0
-  )
-}
-
-/**
- * With a sort target but no sort order, etcd sorts only the first limit + 1 keys. Clients can
- * observe this, so we match it.
- */
-function takeForUnorderedSort(request: RangeRequest): number | undefined {
-  const unordered = request.sortOrder === SortOrder.NONE && request.sortTarget !== SortTarget.KEY
-  return unordered && request.limit > 0 && !isFiltered(request) ? request.limit + 1 : undefined
-}
-
-function passes(request: RangeRequest): (keyValue: KeyValue) => boolean {
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
-  return ({ modRevision, createRevision }) =>
-    (maxModRevision === 0 || modRevision <= maxModRevision) &&
-    (minModRevision === 0 || modRevision >= minModRevision) &&
-    (maxCreateRevision === 0 || createRevision <= maxCreateRevision) &&
-    (minCreateRevision === 0 || createRevision >= minCreateRevision)
-}
-
-function comparator(request: RangeRequest): (left: KeyValue, right: KeyValue) => number {
-  const compare = compareBy(request.sortTarget)
-  return request.sortOrder === SortOrder.DESCEND ? (left, right) => compare(right, left) : compare
-}
-
-function compareBy(target: number): (left: KeyValue, right: KeyValue) => number {
-  switch (target) {
-    case SortTarget.VERSION:
-      return (left, right) => left.version - right.version
-    case SortTarget.CREATE:
-      return (left, right) => left.createRevision - right.createRevision
-    case SortTarget.MOD:
-      return (left, right) => left.modRevision - right.modRevision
-    case SortTarget.VALUE:
-      return (left, right) => left.compareValue(right)
-    default:
-      return (left, right) => left.key.compare(right.key)
-  }
 }
 
 /** Size limits for one chunk of a range. */

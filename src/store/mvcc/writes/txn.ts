@@ -6,7 +6,6 @@ import {
   CompareTarget,
   EncodedRangeResponse,
   encodeKeyValues,
-  type KeyValue,
   PutResponse,
   type RangeRequest,
   RangeResponse,
@@ -20,14 +19,18 @@ import type { KeySpan } from '../key-index/key-index.js'
 import { KeySet, keysOf } from '../key-set.js'
 import {
   bytesPerTurn,
+  type Facts,
+  factsOf,
   type KeyReader,
   otherWork,
   readKeys,
   readVersion,
   spanOf,
+  versionBytes,
   walkKeys,
 } from '../reads/key-reader.js'
 import { executeRange, type Readable } from '../reads/range.js'
+import { Scratch } from '../reads/scratch.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
 import type { WriteTransaction } from './write-transaction.js'
@@ -40,12 +43,15 @@ export interface TxnParts {
 }
 
 interface TxnContext extends TxnParts {
+  readonly scratch: Scratch
   /** Keys processed since the last pause. */
   keysInTurn: number
 }
 
 /** Cost of a range in keys, used to decide when a transaction yields. */
 const keysPerRange = 128
+/** Reading this much of a single key's value costs as much as a key. */
+const bytesPerKey = 4096
 
 /**
  * The branches chosen for a transaction and its nested transactions. All are chosen before the
@@ -63,7 +69,7 @@ interface Decision {
  */
 export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
   const { reader, readable, write } = parts
-  const context = { reader, readable, write, keysInTurn: 0 }
+  const context = { reader, readable, write, scratch: new Scratch(reader), keysInTurn: 0 }
   const decision = yield* decide(context, request)
   check(context, decision, new KeySet())
   return yield* run(context, decision, true)
@@ -72,8 +78,9 @@ export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResp
 function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {
   let succeeded = true
   for (const compare of request.compare) {
-    if (isTurnOver(context, compare.rangeEnd)) yield* otherWork(context.reader)
-    if (!(yield* compareHolds(context.reader, compare, context.readable.revision))) {
+    if (isTurnOver(context, compare, compare.target === CompareTarget.VALUE))
+      yield* otherWork(context.reader)
+    if (!(yield* compareHolds(context, compare))) {
       succeeded = false
       break
     }
@@ -113,8 +120,9 @@ function checkRange(readable: Readable, { revision }: RangeRequest): void {
 function* run(context: TxnContext, decision: Decision, outermost: boolean): Steps<TxnResponse> {
   const responses: ResponseOp[] = []
   for (const operation of decision.operations) {
-    const range = operation.requestRange ?? operation.requestDeleteRange
-    if (isTurnOver(context, range?.rangeEnd)) yield* otherWork(context.reader)
+    const { requestRange, requestDeleteRange } = operation
+    if (isTurnOver(context, requestRange ?? requestDeleteRange, requestRange !== undefined))
+      yield* otherWork(context.reader)
     responses.push(yield* runOperation(context, decision, operation))
   }
   const header = ResponseHeader.create(outermost ? { revision: revisionOf(context) } : {})
@@ -148,7 +156,7 @@ function* runOperation(
 function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeResponse> {
   const revision = revisionOf(context)
   const readable = { revision, compactedRevision: context.readable.compactedRevision }
-  const read = executeRange(context.reader, readable, request)
+  const read = executeRange(context.reader, readable, request, context.scratch)
   const result = yield* context.write?.forResponse(read) ?? read
   if (result === undefined) return RangeResponse.create()
   const header = ResponseHeader.create({ revision })
@@ -161,8 +169,18 @@ function* runRange(context: TxnContext, request: RangeRequest): Steps<RangeRespo
 }
 
 /** Counts a compare or operation and returns whether to yield before running it. */
-function isTurnOver(context: TxnContext, rangeEnd: Buffer = emptyBuffer): boolean {
-  context.keysInTurn += rangeEnd.length > 0 ? keysPerRange : 1
+function isTurnOver(
+  context: TxnContext,
+  keys: (Pick<RangeRequest, 'key' | 'rangeEnd'> & { readonly revision?: number }) | undefined,
+  readsValue: boolean,
+): boolean {
+  context.keysInTurn += keys?.rangeEnd.length ? keysPerRange : 1
+  if (readsValue && keys?.rangeEnd.length === 0) {
+    const { index } = context.reader
+    const record = index.find(keys.key)
+    const version = index.versionAt(record, keys.revision || revisionOf(context))
+    if (version >= 0) context.keysInTurn += versionBytes(index, record, version) / bytesPerKey
+  }
   if (context.keysInTurn < context.reader.keysPerTurn) return false
   context.keysInTurn = 0
   return true
@@ -172,19 +190,20 @@ function revisionOf(context: TxnContext): number {
   return context.write?.revision ?? context.readable.revision
 }
 
-/** The compare targets other than the value. */
-type Facts = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version' | 'lease'>
-
 const missing: Facts = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
 
 /**
  * Whether the compare succeeds for every key in its range at `revision`. A missing key has zero
  * fields and fails any value compare.
  */
-function* compareHolds(reader: KeyReader, compare: Compare, revision: number): Steps<boolean> {
+function* compareHolds(context: TxnContext, compare: Compare): Steps<boolean> {
+  const { reader } = context
+  const { revision } = context.readable
   const { key, rangeEnd } = compare
-  if (rangeEnd.length > 0)
-    return yield* holdsForAll(reader, compare, spanOf(key, rangeEnd), revision)
+  if (rangeEnd.length > 0) {
+    const holdsIn = compare.target === CompareTarget.VALUE ? allHaveValue : holdsForAll
+    return yield* holdsIn(context, compare, spanOf(key, rangeEnd))
+  }
   const record = reader.index.find(key)
   const version = reader.index.versionAt(record, revision)
   if (version < 0) return holdsForMissing(compare)
@@ -194,14 +213,10 @@ function* compareHolds(reader: KeyReader, compare: Compare, revision: number): S
 }
 
 function* holdsForAll(
-  reader: KeyReader,
+  { reader, readable: { revision } }: TxnContext,
   compare: Compare,
   span: KeySpan,
-  revision: number,
 ): Steps<boolean> {
-  if (compare.target === CompareTarget.VALUE) {
-    return yield* allHaveValue(reader, compare, span, revision)
-  }
   let count = 0
   let holdsSoFar = true
   yield* walkKeys(reader, span, { revision, limit: 0 }, (record, version) => {
@@ -213,30 +228,18 @@ function* holdsForAll(
 
 /** Reads values in chunks to bound memory use. */
 function* allHaveValue(
-  reader: KeyReader,
+  { reader, readable: { revision }, scratch }: TxnContext,
   compare: Compare,
   span: KeySpan,
-  revision: number,
 ): Steps<boolean> {
-  const take = { revision, limit: 0, maxBytes: bytesPerTurn }
+  const take = { revision, limit: reader.keysPerTurn, maxBytes: bytesPerTurn, share: scratch }
   for (let unread = span; ; ) {
     const { keyValues, rest } = yield* readKeys(reader, unread, take)
+    scratch.shrinkTo(0)
     if (!keyValues.keyValues.every(({ value }) => hasValue(compare, value))) return false
     if (rest === undefined) return keyValues.count > 0
     unread = rest
     yield* otherWork(reader)
-  }
-}
-
-/** The latest version is served from the index alone. */
-function factsOf(reader: KeyReader, record: number, version: number): Facts {
-  if (version > 0) return readVersion(reader, record, version)
-  const { records } = reader.index
-  return {
-    createRevision: records.createRevision(record),
-    modRevision: records.main(record),
-    version: records.version(record),
-    lease: records.lease(record),
   }
 }
 
