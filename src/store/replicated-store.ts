@@ -1,5 +1,5 @@
 import type { MemoryBudget } from '../base/budgets/memory-budget.js'
-import { anonymous, asProgram } from '../base/caller.js'
+import { asProgram } from '../base/caller.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/runtime/realm.js'
 import { isOlder } from '../base/version.js'
@@ -43,6 +43,7 @@ import {
   type TxnResponse,
 } from '../wire/index.js'
 import type { AuthService } from './auth/auth-service.js'
+import { watchAccessOf } from './auth/watch-access.js'
 import type { StoreContext } from './context.js'
 import { Changes } from './kv/changes.js'
 import { HistoryService } from './kv/history-service.js'
@@ -80,7 +81,6 @@ import type { DescribeDirectory, SelfPublisher } from './membership/self-publish
 import {
   type CommandResponse,
   downgradeTarget,
-  permissionsForRange,
   type RangeResult,
   recordedMember,
 } from './mvcc/index.js'
@@ -287,18 +287,8 @@ export class ReplicatedStore implements Store {
   watch(sink: WatchSink, { caller, client }: CallerOptions): WatchStream {
     const { hub, state } = this.#parts
     if (caller.bypassesAuth === true) return hub.open(sink, undefined, client)
-    // The user's password may change while the stream is open, so every new watch revalidates the
-    // caller. A running watch only requires that its user can still read the keys.
-    return hub.open(
-      sink,
-      (keys, watch) => {
-        const current =
-          watch === 'running' ? { ...anonymous, user: caller.user } : (caller.refresh?.() ?? caller)
-        state.keyValues.auth.require(current, ...permissionsForRange(keys))
-      },
-      client,
-      () => this.auth.untilCurrent({ withoutQuorum: true }),
-    )
+    const catchUp = () => this.auth.untilCurrent({ withoutQuorum: true })
+    return hub.open(sink, watchAccessOf(state, caller), client, catchUp)
   }
 
   watchStatus(): WatchStatus {
