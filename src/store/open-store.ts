@@ -16,6 +16,7 @@ import type { StoreContext } from './context.js'
 import { storeDefaults } from './defaults.js'
 import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
+import { WriteResponses } from './kv/write-responses.js'
 import { LeaseService } from './lease/lease-service.js'
 import { AppliedLog } from './maintenance/applied-log.js'
 import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
@@ -164,14 +165,17 @@ export interface OpenStoreOptions {
   readonly onOwnWrite?: StoreContext['onOwnWrite']
 }
 
+type BudgetedOptions = OpenStoreOptions & { readonly budget: MemoryBudget }
+
 /** Opens a store on one engine: state machine, Raft node, watches and leases. */
 export async function openStore(options: OpenStoreOptions): Promise<ReplicatedStore> {
-  const { engine, clock, random } = options
+  const { engine, clock, random, budget = new MemoryBudget(clock) } = options
   try {
     const state = await ReplicatedState.open(engine, {
       pause: options.nextTurn,
       rowCacheBytes: options.limits.rowCacheBytes,
       keysPerTurn: options.limits.keysPerTurn,
+      responseRoom: new WriteResponses(budget.responses, options.nextTurn),
       release: options.release,
       indexFolder: options.indexSaving,
       onRequiredVersion: options.onRequiredVersion,
@@ -205,7 +209,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       logger: options.logger,
     })
     const isForcedStart = forceOutcome === 'removed' || forceOutcome === 'alone'
-    return connect(options, state, node, {
+    return connect({ ...options, budget }, state, node, {
       appliedLog,
       forceOutcome,
       logEndBeforeForce,
@@ -228,7 +232,7 @@ function quotaOf(limits: StoreLimits) {
  * events.
  */
 function connect(
-  options: OpenStoreOptions,
+  options: BudgetedOptions,
   state: ReplicatedState,
   node: RaftNode,
   startup: Pick<
@@ -338,13 +342,9 @@ function openGuards(
   return { memoryGuard, earlyCompactor }
 }
 
-function contextOf(
-  options: OpenStoreOptions,
-  state: ReplicatedState,
-  node: RaftNode,
-): StoreContext {
+function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftNode): StoreContext {
   const { engine, clock, random, nextTurn, staticMembers = [], release = thisRelease } = options
-  const { admitsGrowth, budget = new MemoryBudget(clock), logger = silentLogger } = options
+  const { admitsGrowth, budget, logger = silentLogger } = options
   const { maxRequestBytes } = options.limits
   const configuration = () => node.configuration
   const hasWrites = () => node.proposalCounts.pending > 0 || node.lastIndex > state.appliedIndex

@@ -344,6 +344,7 @@ export class ReplicatedState implements StateMachine {
       if (entry.attachment !== undefined) this.#responses.emit(response)
       entry.respond(response)
     }
+    this.#options.responseRoom?.handOver()
     this.#notifyAlarms()
     if (this.#membersChanged) {
       this.#membersChanged = false

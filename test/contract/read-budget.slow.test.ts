@@ -113,8 +113,8 @@ for (const kind of storeKindsOfReads) {
         expect(streamed).toBe(40)
       }))
 
-    test('does not apply to write transactions, which every member must apply', () =>
-      withBudget(50_000, async (store) => {
+    test('lets a write return as much as a read', () =>
+      withBudget(4_500_000, async (store) => {
         const { responses } = await store.txn({ success: [putOp('a', '1'), allKeys()] })
         expect(responses[1]?.responseRange?.kvs).toHaveLength(41)
         expect((await store.deleteRange({ ...everything, prevKv: true })).prevKvs).toHaveLength(41)
@@ -122,7 +122,7 @@ for (const kind of storeKindsOfReads) {
 
     test('still applies a write whose response is too large', () =>
       withBudget(50_000, async (store) => {
-        const success = [...new Array(70).fill(allKeys()), putOp('done', '')]
+        const success = [allKeys(), putOp('done', '')]
         expect(await rejection(store.txn({ success }))).toBe('response-too-large')
         expect((await store.range({ key: bytes('done') })).count).toBe(1)
       }))

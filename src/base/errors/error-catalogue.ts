@@ -147,7 +147,7 @@ export const errorCatalogue = {
   // Not ResourceExhausted: the write was applied, and etcd3 resends after that status.
   'response-too-large': row(
     'OutOfRange',
-    'the write was done, but its response would take more than 256 MiB: read fewer keys in it',
+    'the write was done, but its response is too large: read fewer keys in it',
   ),
   'leader-changed': row('Unavailable', 'etcdserver: leader changed'),
   'no-leader': row('Unavailable', 'etcdserver: no leader'),

@@ -167,7 +167,7 @@ export class EntryApplier {
       const error =
         write.eventCount > 0
           ? new MetastoreError('response-too-large')
-          : scanTooLarge('return more than 256 MiB')
+          : scanTooLarge('return more than a response can hold')
       return new Outcome(error, revision, write)
     }
     if (compactedRevision === undefined) return new Outcome(response, revision, write)

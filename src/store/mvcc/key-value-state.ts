@@ -16,7 +16,7 @@ import { EntryApplier } from './entry-applier.js'
 import { hashAt, hashOfAll, hashOfCompaction, type StateHash } from './hash.js'
 import { KeyIndex } from './key-index/key-index.js'
 import { PrefixReservation } from './prefix-reservation.js'
-import type { ByteShare } from './reads/byte-budget.js'
+import type { ByteShare, ResponseRoom } from './reads/byte-budget.js'
 import { CommittedReader } from './reads/committed-reader.js'
 import {
   type HistoryChunk,
@@ -86,6 +86,8 @@ export interface KeyValueStateOptions {
   readonly keysPerTurn?: number | undefined
   /** Row cache size, or 0 to disable the cache. Defaults to 64 MiB. */
   readonly rowCacheBytes?: number | undefined
+  /** Bounds the responses of writes. Without it, only their fixed limit applies. */
+  readonly responseRoom?: ResponseRoom | undefined
   /** Location of the saved key index. Without it, every startup rebuilds it from all rows. */
   readonly indexFolder?: IndexFolder | undefined
   /** The index of all stored changes, from `loadContents`. */
@@ -111,6 +113,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   readonly #stage: Stage
   readonly #pause: Pause | undefined
   readonly #keysPerTurn: number
+  readonly #responseRoom: ResponseRoom | undefined
   readonly #release: Release
   readonly #indexFolder: IndexFolder | undefined
   readonly #onRequiredVersion: KeyValueStateOptions['onRequiredVersion']
@@ -131,6 +134,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     this.#stage = new Stage(engine)
     this.#pause = options.pause
     this.#keysPerTurn = options.keysPerTurn ?? defaultKeysPerTurn
+    this.#responseRoom = options.responseRoom
     this.#onRequiredVersion = options.onRequiredVersion
     this.#release = options.release ?? thisRelease
     this.#indexFolder = options.indexFolder
@@ -190,6 +194,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
       leases: this.leases,
       pause: this.#pause,
       keysPerTurn: this.#keysPerTurn,
+      responseRoom: this.#responseRoom,
       handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
     }
     const parts = {

@@ -11,21 +11,43 @@ export interface ByteShare {
   readonly turns?: ReadTurns
 }
 
-/** A share with a fixed limit. */
+/** The member's memory for the response of one write at a time. */
+export interface ResponseRoom {
+  /** Returns whether the response may grow to `bytes`. */
+  tryGrow(bytes: number): boolean
+  /** Call after the response has been delivered. */
+  handOver(): void
+}
+
+/** A share with a fixed limit, which must also fit in `room`. */
 export class ByteLimit implements ByteShare {
   readonly #limitBytes: number
+  readonly #room: ResponseRoom | undefined
   #sizeBytes = 0
+  #isExceeded = false
 
-  constructor(limitBytes: number) {
+  constructor(limitBytes: number, room?: ResponseRoom) {
     this.#limitBytes = limitBytes
+    this.#room = room
   }
 
   get sizeBytes(): number {
     return this.#sizeBytes
   }
 
-  take(bytes: number): void {
+  get isExceeded(): boolean {
+    return this.#isExceeded
+  }
+
+  /** Like {@link take}, but does not throw. */
+  add(bytes: number): void {
     this.#sizeBytes += bytes
-    if (this.#sizeBytes > this.#limitBytes) throw new MetastoreError('too-many-requests')
+    this.#isExceeded ||=
+      this.#sizeBytes > this.#limitBytes || this.#room?.tryGrow(this.#sizeBytes) === false
+  }
+
+  take(bytes: number): void {
+    this.add(bytes)
+    if (this.#isExceeded) throw new MetastoreError('too-many-requests')
   }
 }

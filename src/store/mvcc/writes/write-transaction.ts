@@ -12,7 +12,7 @@ import {
 } from '../../../wire/index.js'
 import type { KeyIndex, KeySpan } from '../key-index/key-index.js'
 import { type KeyRange, KeySet, singleKey } from '../key-set.js'
-import { ByteLimit, type ByteShare } from '../reads/byte-budget.js'
+import { ByteLimit, type ByteShare, type ResponseRoom } from '../reads/byte-budget.js'
 import {
   bytesPerTurn,
   findVersion,
@@ -50,6 +50,7 @@ export interface WriteParts {
   /** Yields to the event loop during large deletions. */
   readonly pause: Pause | undefined
   readonly keysPerTurn: number
+  readonly responseRoom: ResponseRoom | undefined
   /** See {@link Stage.handOverChanges}. */
   readonly handOverChanges: () => void
 }
@@ -66,7 +67,8 @@ export class WriteTransaction implements KeyReader {
    */
   share: ByteShare | undefined
   readonly #isAwaited: boolean
-  #responseBytes = 0
+  /** Most writes return no keys, and need none. */
+  #responseLimit: ByteLimit | undefined
   readonly #parts: WriteParts
   readonly #base: number
   /** Indexed by sub-revision. */
@@ -122,23 +124,26 @@ export class WriteTransaction implements KeyReader {
    */
   *forResponse<Result>(read: Steps<Result>): Steps<Result | undefined> {
     if (!this.#responds) return undefined
-    const share = new ByteLimit(maxResponseBytes - this.#responseBytes)
-    this.share = share
+    this.share = this.#response
     try {
-      if (this.#responseBytes > bytesPerTurn) yield* otherWork(this)
+      if (this.#response.sizeBytes > bytesPerTurn) yield* otherWork(this)
       return yield* read
     } catch (error) {
       if (hasCode(error, 'too-many-requests')) return undefined
       throw error
     } finally {
-      this.#responseBytes += share.sizeBytes
       this.share = undefined
     }
   }
 
   /** Whether keys were omitted from the response. The changes are still applied. */
   get isResponseTooLarge(): boolean {
-    return this.#responseBytes > maxResponseBytes
+    return this.#responseLimit?.isExceeded === true
+  }
+
+  get #response(): ByteLimit {
+    this.#responseLimit ??= new ByteLimit(maxResponseBytes, this.#parts.responseRoom)
+    return this.#responseLimit
   }
 
   get #responds(): boolean {
@@ -148,7 +153,7 @@ export class WriteTransaction implements KeyReader {
   /** As {@link forResponse}, for one key. */
   #keyForResponse(key: Uint8Array): KeyValue | undefined {
     const keyValue = this.#responds ? readKey(this, key, this.revision) : undefined
-    this.#responseBytes += keyValue?.encoded.length ?? 0
+    if (keyValue !== undefined) this.#response.add(keyValue.encoded.length)
     return keyValue
   }
 

@@ -201,7 +201,7 @@ describe('a transaction', () => {
     const outcome = await applyAll(state, unlimited(untaken(putOp('a', '')), reads(257, large)))
     expect(outcome?.response).toMatchObject({
       code: 'scan-too-large',
-      message: expect.stringContaining('return more than 256 MiB'),
+      message: expect.stringContaining('return more than a response can hold'),
     })
   })
 })
