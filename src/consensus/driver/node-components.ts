@@ -31,6 +31,12 @@ import { SnapshotReceiver } from './snapshots/snapshot-receiver.js'
 import { SnapshotSender } from './snapshots/snapshot-sender.js'
 import { isNodeMessage, type NodeMessage, type PeerMessage } from './transport.js'
 
+/**
+ * Just after a disk fills, a read index can name an entry that no follower can store. The leader
+ * stops returning such an index after two heartbeats, and the read then asks again and is served.
+ */
+const fullDiskGraceHeartbeats = 5
+
 /** Wires up a node's components, and connects them to the Ready loop. The node starts them. */
 export class NodeComponents implements ReadyHost {
   readonly proposals: Proposals
@@ -55,6 +61,7 @@ export class NodeComponents implements ReadyHost {
   readonly #context: NodeContext
   readonly #forwardedProposals: ForwardedProposals
   readonly #forwardedReads: ForwardedReads
+  #ticksWithoutSpace = 0
 
   constructor(context: NodeContext & BootstrappedNode) {
     const { memberId, raft, clock, timeoutMs, transport, tickMs, defer, onWork } = context
@@ -193,12 +200,20 @@ export class NodeComponents implements ReadyHost {
       this.reads.confirm(state, this.applier.applied.index)
       this.commitReads.confirm(state, this.#context.raft.logStatus.commit)
     }
-    this.rejectBlockedReads()
+    this.#rejectBlockedReads()
+  }
+
+  /** Called on every tick. */
+  checkSpace(): void {
+    this.#ticksWithoutSpace = this.#spaceError === undefined ? 0 : this.#ticksWithoutSpace + 1
+    this.#rejectBlockedReads()
   }
 
   /** On a full disk, a read would wait in vain for an entry that is not stored here yet. */
-  rejectBlockedReads(): void {
-    if (this.#spaceError !== undefined) this.reads.rejectAfter(this.#context.raft.logStatus.stable)
+  #rejectBlockedReads(): void {
+    const { raft, heartbeatTicks } = this.#context
+    if (this.#ticksWithoutSpace < fullDiskGraceHeartbeats * heartbeatTicks) return
+    if (this.#spaceError !== undefined) this.reads.rejectAfter(raft.logStatus.stable)
   }
 
   get #spaceError(): MetastoreError | undefined {
@@ -258,7 +273,7 @@ export class NodeComponents implements ReadyHost {
       case 'read-index-response':
         this.reads.handleResponse(message, raft.status().applied)
         this.commitReads.handleResponse(message, raft.logStatus.commit)
-        this.rejectBlockedReads()
+        this.#rejectBlockedReads()
         return undefined
       case 'process-heartbeat':
         return 'process heartbeat sent to a Raft group'

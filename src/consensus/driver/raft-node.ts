@@ -329,7 +329,7 @@ export class RaftNode {
     const nowMs = this.#options.clock.nowMs()
     this.#components.proposals.expire(nowMs)
     const { commit } = this.#raft.logStatus
-    this.#components.rejectBlockedReads()
+    this.#components.checkSpace()
     this.#components.reads.tick(nowMs, commit)
     this.#components.commitReads.tick(nowMs, commit)
     this.#raft.tick()

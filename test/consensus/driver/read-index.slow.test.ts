@@ -259,7 +259,7 @@ test('a read that is already waiting fails when the disk turns out to be full', 
   await group.settled()
   disk.capacityBytes = disk.usedBytes
   await group.clock.complete(leader.node.propose(envelopeOf(Buffer.alloc(100_000, 1)), undefined))
-  const read = group.clock.complete(group.member(id).node.readIndex(), 300)
+  const read = group.clock.complete(group.member(id).node.readIndex(), 700)
   await expect(read).rejects.toMatchObject({ code: 'no-leader' })
   await group.close()
 })
