@@ -61,9 +61,9 @@ async function call({ url }: HttpMember, method: string, request: Buffer): Promi
 const intactKeys = (keyValues: readonly KeyValue[]): string[] =>
   keyValues.filter((each) => each.value.equals(value)).map(({ key }) => key.toString())
 
-describe.each(hostKinds)('the %s host does not join a large response', (host) => {
+describe('a large response is not joined into one buffer', () => {
   test('over gRPC', async () => {
-    await using served = await filled('--grpc-server', host)
+    await using served = await filled('--grpc-server', 'own')
     for (const success of [keys.map((key) => rangeOp(key)), [all], [putOp('a', ''), all]]) {
       const request = TxnRequest.encode(TxnRequest.create({ success }))
       const { responses } = TxnResponse.decode(await call(served, 'Txn', request))
@@ -74,7 +74,7 @@ describe.each(hostKinds)('the %s host does not join a large response', (host) =>
     expect(intactKeys(prevKvs)).toEqual(keys)
   })
 
-  test('as JSON', async () => {
+  test.each(hostKinds)('as JSON, on the %s host', async (host) => {
     await using served = await filled('--grpc-server', host)
     const range = { key: btoa('k'), range_end: btoa('l'), prev_kv: true }
     const success = [{ request_txn: { success: [{ request_delete_range: range }] } }]

@@ -17,7 +17,6 @@ import { maxTimerMs, setImmediate } from '../../base/time/timers.js'
 import { type CallStatus, errorCodeTrailer, type Peer } from './call-context.js'
 import type { CallTransport } from './call-transport.js'
 import { BaseHost, type HostOptions } from './host.js'
-import { messagePrefixBytes } from './requests/message-reader.js'
 import type { ServerCall } from './server-call.js'
 
 /** The placeholder returned to grpc-js for each call. It never starts. */
@@ -128,7 +127,6 @@ type GrpcJsListener = Parameters<ServerInterceptingCallInterface['start']>[0]
 
 /** grpc-js transport for one call. */
 class GrpcJsCall implements CallTransport, GrpcJsListener {
-  readonly prefixBytes = messagePrefixBytes
   readonly #inner: ServerInterceptingCallInterface
   readonly #sendStatus: ServerInterceptingCallInterface['sendStatus']
   readonly #createCall: (transport: CallTransport) => ServerCall
@@ -137,7 +135,6 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   #metadata: Metadata | undefined
   #deadlineMs = Number.POSITIVE_INFINITY
   #startedMs = 0
-  #hasSentChunk = false
 
   /** `createCall` runs when the metadata arrives. */
   constructor(
@@ -189,32 +186,8 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
   }
 
   sendMessage(bytes: Buffer): number {
-    const sizeBytes = messagePrefixBytes + bytes.length
-    this.#inner.sendMessage(bytes, () => this.#call?.onSent(sizeBytes))
-    return sizeBytes
-  }
-
-  /** Bypasses `sendMessage`, which needs the whole message in one buffer and then copies it. */
-  sendChunk(chunk: Buffer, messageBytes: number): number {
-    const bytes = this.#hasSentChunk ? chunk : Buffer.concat([this.#begin(messageBytes), chunk])
-    this.#stream.write(bytes, (error) => {
-      if (!error) this.#call?.onSent(bytes.length)
-    })
+    this.#inner.sendMessage(bytes, () => this.#call?.onSent(bytes.length))
     return bytes.length
-  }
-
-  /** Sends the response headers, and returns the prefix of the message. */
-  #begin(messageBytes: number): Buffer {
-    this.#hasSentChunk = true
-    this.#inner.sendMetadata(new Metadata())
-    const prefix = Buffer.alloc(messagePrefixBytes)
-    prefix.writeUInt32BE(messageBytes, 1)
-    return prefix
-  }
-
-  /** grpc-js has no public API for resetting a stream, or for sending part of a message. */
-  get #stream(): Http2Stream {
-    return (this.#inner as unknown as { stream: Http2Stream }).stream
   }
 
   sendStatus({ code, message, errorCode }: CallStatus): void {
@@ -226,9 +199,10 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     this.#sendStatus.call(this.#inner, { code, details, metadata })
   }
 
-  /** A status would wait for the messages. */
+  /** grpc-js has no public API for resetting a stream, and its status would wait for the messages. */
   reset(): void {
-    this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM)
+    const { stream } = this.#inner as unknown as { stream?: Http2Stream }
+    stream?.close(constants.NGHTTP2_ENHANCE_YOUR_CALM)
   }
 
   onReceiveMetadata(metadata: Metadata): void {
