@@ -16,20 +16,21 @@ function openWithoutLeader() {
   )
 }
 
-test('without a leader, only serializable requests and those that read nothing are served', async () => {
+test('without a leader, only serializable requests are served', async () => {
   const store = await openWithoutLeader()
   try {
     expect((await store.range({ key, serializable: true })).header?.revision).toBe(1)
     for await (const { count } of store.rangeStream({ key, serializable: true })) {
       expect(count).toBe(0)
     }
-    expect((await store.txn({})).header?.revision).toBe(1)
-    expect((await store.txn({ compare: [Compare.create({ key })] })).succeeded).toBe(true)
     const local = await store.txn({ success: [reading(true)], failure: [reading(true)] })
     expect(local.responses[0]?.responseRange?.count).toBe(0)
 
     expect(await rejection(store.range({ key }))).toBe('request-timed-out')
     expect(await rejection(store.txn({ success: [reading(false)] }))).toBe('request-timed-out')
+    expect(await rejection(store.txn({}))).toBe('request-timed-out')
+    const compare = [Compare.create({ key })]
+    expect(await rejection(store.txn({ compare }))).toBe('request-timed-out')
     const mixed = store.txn({ success: [reading(true)], failure: [reading(false)] })
     expect(await rejection(mixed)).toBe('request-timed-out')
     expect(await rejection(store.txn({ success: [txnOp({ success: [reading(true)] })] }))).toBe(
