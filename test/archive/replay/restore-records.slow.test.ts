@@ -1,4 +1,4 @@
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../../src/archive/format/index.js'
 import { openTarget } from '../../../src/archive/target/index.js'
@@ -63,16 +63,6 @@ test('the newest usable records are restored, and no consumer is left ahead of t
   expect((await restore('file', `${archive}/${newer[0]}`))[1]).toContain('offsets of 1 consumer')
   expect(await offsetsIn('file')).toEqual({ 0: 0, 1: 0 })
 
-  const unreadable = `${archive}/metastore-2999-01-01T00-00-00.000Z.db`
-  await mkdir(`${unreadable}/entry`, { recursive: true })
-  expect(await restore('beside', `${archive}/${older}`)).toEqual([
-    0,
-    expect.stringContaining(
-      `cannot read the backups beside this snapshot: cannot read ${unreadable}`,
-    ),
-  ])
-  await rm(unreadable, { recursive: true })
-
   // As retention leaves the last snapshot with records.
   const manifests = await readdir(`${archive}/continuous`)
   await rm(`${archive}/continuous/${manifests.find((name) => name.includes(oldest))}`)
@@ -87,4 +77,41 @@ test('the newest usable records are restored, and no consumer is left ahead of t
     await rm(`${archive}/continuous/${name}`, { recursive: true })
   await rm(`${archive}/${older}.records`)
   expect((await restore('unowned'))[1]).toContain(`${oldest} has topic records, but is not known`)
+})
+
+test('a file is not restored while an unreadable backup could hide used revisions', async () => {
+  await using folder = await temporaryFolder('archive-beside')
+  const archive = `${folder.path}/archive`
+  const [oldest, older] = await archiveTopic(folder.path)
+  let count = 0
+  const restore = (path: string, ...flags: string[]) =>
+    snapshotCommand('restore', path, `--data-dir=${folder.path}/${count++}`, ...flags)
+  const makeUnreadable = async (name: string) => {
+    await rm(`${archive}/${name}`, { force: true })
+    await mkdir(`${archive}/${name}/entry`, { recursive: true })
+  }
+  const file = `${archive}/${older}`
+  const unread = expect.stringContaining('cannot read the backups beside this snapshot')
+  const manifests = await readdir(`${archive}/continuous`)
+  const manifest = manifests.find((name) => name.includes(oldest)) as string
+
+  // Another timeline, of which nothing is known.
+  const other = `continuous/${manifest.startsWith('0') ? '1' : '0'}${manifest.slice(1)}`
+  await makeUnreadable(other)
+  expect(await restore(file)).toEqual([1, unread])
+  await rm(`${archive}/${other}`, { recursive: true })
+
+  // As in cold storage.
+  await makeUnreadable(`continuous/${manifest}`)
+  expect((await restore(file))[0]).toBe(0)
+
+  await makeUnreadable('metastore-2999-01-01T00-00-00.000Z.db')
+  expect(await restore(file)).toEqual([1, unread])
+  expect(await restore(file, '--bump-revision=0')).toEqual([0, unread])
+  const peers = '--initial-cluster=default=http://localhost:2380,b=http://127.0.0.1:2381'
+  expect(await restore(file, peers)).toEqual([0, unread])
+  await mkdir(`${folder.path}/empty`)
+  const copy = `${folder.path}/empty/${older}`
+  for (const suffix of ['', '.records']) await copyFile(file + suffix, copy + suffix)
+  expect(await restore(copy)).toEqual([0, expect.stringContaining('3 records')])
 })

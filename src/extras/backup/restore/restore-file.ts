@@ -14,7 +14,7 @@ import {
   type Target,
 } from '../../../archive/target/index.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
-import { hasCode } from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { readRaisedStarts } from './raised-starts.js'
@@ -62,23 +62,23 @@ export async function restoreFromFile(
       ? undefined
       : await openTarget(folder, { files: disk.fileSystem, random, clock, keyFile })
   try {
-    // The restore needs only the file itself, and its user may have access to nothing else.
-    const warnings: string[] = []
+    // The members of a cluster must get the same revision, whatever each finds beside its file.
+    const isAlone = isLoader || configuration.initialCluster.length < 2
+    const failures: MetastoreError[] = []
     const skip = (error: unknown) => {
       if (hasCode(error, 'backup-unreachable')) throw error
-      if (isAccessFailure(error) && warnings.length === 0)
-        warnings.push(`cannot read the backups beside this snapshot: ${error.message}`)
+      if (isAccessFailure(error)) failures.push(error)
       return undefined
     }
     const siblings = target && (await readSiblings(target, name, skip).catch(skip))
+    if (isAlone && raisedBy === defaultRaise) requireReadable(failures)
+    const warnings = failures.slice(0, 1).map(describeUnread)
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
       if (raisedBy === defaultRaise && !isLoader) warnings.push(unknownWarning)
       return { ...restored, warnings }
     }
     const { catalogue, restores } = siblings
-    // The members of a cluster must get the same revision, whatever each finds beside its file.
-    const isAlone = isLoader || configuration.initialCluster.length < 2
     const usedRevision = () => (isAlone ? usedRevisionOf(siblings, restores) : 0)
     const restored = await restoreDataDirectory({ ...options, usedRevision }, files)
     const parent = catalogue.timelines.find(({ periods }) =>
@@ -96,6 +96,19 @@ export async function restoreFromFile(
   }
 }
 
+/** An unread backup may be of an earlier restore, whose revisions this one would reuse. */
+function requireReadable(failures: readonly MetastoreError[]): void {
+  // A plaintext snapshot is restored without a key, so that failure cannot be corrected.
+  const cause = failures.find(({ code }) => code !== 'backup-key')
+  if (cause === undefined) return
+  const message = `${describeUnread(cause)}; they show which revisions are used, so correct the cause, or copy the snapshot and any records file to an empty directory, and restore the copy`
+  throw new MetastoreError(cause.code, message, { cause })
+}
+
+function describeUnread({ message }: MetastoreError): string {
+  return `cannot read the backups beside this snapshot: ${message}`
+}
+
 const unknownWarning = `if the cluster has already been restored since this snapshot was saved, its revisions are now reused and watchers miss events; ${advise('bump-if-restored-before', { revisions: String(2 * defaultRaise), step: String(defaultRaise) })}`
 
 /** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */
@@ -107,6 +120,8 @@ async function readSiblings(
   const catalogue = await readCatalogue(target)
   const { timelines, snapshots } = catalogue
   if (timelines.length === 0 && snapshots.length < 2) return undefined
+  // One known revision of a timeline is enough, because a restore clears it by a wide margin.
+  for (const { periods, unreadable } of timelines) if (periods.length === 0) skip(unreadable)
   let newerRevision = 0
   for (const { name } of snapshots.filter(({ name }) => name > own).slice(-maxOpened)) {
     // Damage to a newer snapshot is a usual reason to restore an older one.
