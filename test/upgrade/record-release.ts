@@ -2,12 +2,8 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { recordCommands } from './command-replay.js'
-import { recordConsumer } from './consumers.js'
-import { recordFlagSets } from './flag-sets.js'
 import { builtRelease } from './released-builds.js'
 import { appendRelease, releases } from './releases.js'
-import { recordSurface } from './surface.js'
 import { checkpointWaitMs, writeFixtures } from './write-fixtures.js'
 
 const [hash = '', ...rest] = process.argv.slice(2)
@@ -19,11 +15,6 @@ const commit = hash.slice(0, 7)
 
 console.log(`Building ${commit}`)
 const checkout = await builtRelease(hash)
-console.log('Recording its exports, flags, routes and proto fields')
-await recordSurface(commit, checkout)
-await recordConsumer(commit, checkout)
-await recordCommands(commit, checkout)
-recordFlagSets(commit, checkout)
 console.log('Writing its fixtures; this waits five minutes for a lease checkpoint')
 await writeFixtures(commit, checkout, checkpointWaitMs)
 if (!releases.some((release) => release.commit === commit)) {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isOlder } from '../../src/base/version.js'
 
 export interface Release {
-  /** The first seven digits of the commit hash. It names the release's fixtures and surface. */
+  /** The first seven digits of the commit hash. It names the release's fixtures. */
   readonly commit: string
   readonly version: string
   /** Whether members of this release can be in one cluster with members of the current build. */

@@ -21,11 +21,6 @@ import {
   readRevisionInfo,
 } from './fixture-contents.js'
 import { formatFixtures, releases } from './releases.js'
-import { recordedSurfaces } from './surface.js'
-
-test.each(releases)('release $commit has a recorded surface', ({ commit }) => {
-  expect([...recordedSurfaces().keys()]).toContain(commit)
-})
 
 describe.each([...releases.map(({ commit }) => commit), ...formatFixtures])(
   'fixture %s',

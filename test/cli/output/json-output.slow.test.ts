@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
 import { runCommand } from '../../../src/cli/command.js'
 import { Metastore } from '../../../src/index.js'
-import { runSession } from '../../upgrade/command-replay.js'
-import type { Step } from '../../upgrade/command-sessions.js'
+import { runSession, type Step } from '../../support/command-session.js'
 
 /** Runs the commands with `--json` against a new server, and parses the output of each. */
 async function results(...lines: (string | Step)[]) {

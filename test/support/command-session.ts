@@ -1,13 +1,18 @@
 import { EventEmitter } from 'node:events'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { Readable, Writable } from 'node:stream'
-import { pathToFileURL } from 'node:url'
 import type { runCommand } from '../../src/cli/command.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import type { Metastore } from '../../src/index.js'
-import { temporaryFolder } from '../support/temporary-folder.js'
-import { type Step, sessions } from './command-sessions.js'
+import { temporaryFolder } from './temporary-folder.js'
+
+/** One run of `metastore`. */
+export interface Step {
+  /** Arguments, separated by spaces. `""` is an empty one; see `runSession` for `<…>`. */
+  readonly line: string
+  readonly stdin?: string
+  /** For a command that runs until interrupted: the output after which it gets SIGINT. */
+  readonly until?: string
+}
 
 export interface Build {
   readonly runCommand: typeof runCommand
@@ -17,30 +22,6 @@ export interface Build {
 export interface Result extends Step {
   readonly code: number
   readonly stdout: string
-}
-
-const pathOf = (commit: string) => join(import.meta.dirname, 'commands', `${commit}.json`)
-
-/** Returns a release's results by session. */
-export function recordedCommands(commit: string): Record<string, Result[]> {
-  return JSON.parse(readFileSync(pathOf(commit), 'utf8'))
-}
-
-/** Records the command lines that a release accepts, run against its own server. */
-export async function recordCommands(commit: string, checkout: string): Promise<void> {
-  const load = (file: string) => import(pathToFileURL(join(checkout, file)).href)
-  // The bundle does not export `runCommand`.
-  const folder = existsSync(join(checkout, 'src', 'cli')) ? 'cli' : 'server'
-  const build = { ...(await load('dist/index.js')), ...(await load(`src/${folder}/command.ts`)) }
-  const recording: Record<string, Result[]> = {}
-  for (const [name, lines] of Object.entries(sessions)) {
-    const steps = lines.map((each) => (typeof each === 'string' ? { line: each } : each))
-    const results = (await runSession(build, steps)).filter(
-      ({ code, isMisuse }) => code !== 2 || isMisuse,
-    )
-    if (results.some(({ code }) => code === 0)) recording[name] = results
-  }
-  writeFileSync(pathOf(commit), `${JSON.stringify(recording, undefined, 2)}\n`)
 }
 
 /** Runs the steps in this process, against a new server. */
