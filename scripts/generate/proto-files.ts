@@ -23,11 +23,6 @@ export function loadProtoFiles(directory: string): ProtoFile[] {
   return paths.map((path) => readFile(root, directory, path))
 }
 
-/** Loads a file from elsewhere, whose imports are relative to `directory`. */
-export function loadProtoFile(directory: string, path: string): ProtoFile {
-  return readFile(load(directory, [path]), directory, path)
-}
-
 function load(directory: string, paths: string[]): protobuf.Root {
   const root = new protobuf.Root()
   root.resolvePath = (_origin, target) =>
