@@ -10,6 +10,7 @@ import type { HeldCalls } from '../../net/rpc/held-calls.js'
 import { type MethodDescriptor, type Route, stream, unary } from '../../net/rpc/method.js'
 import * as services from '../../wire/generated/services.js'
 import {
+  Finding,
   GetClusterStatusResponse,
   MemberStatus,
   ResponseHeader,
@@ -54,7 +55,7 @@ export function waitingRoutes(options: WaitingServicesOptions): Route[] {
       }),
     ),
     unary(services.AdminService.getClusterStatus, () => {
-      const problems = { descriptions: [], findings: [state().problem] }
+      const problems = { descriptions: [], findings: [Finding.create(state().problem)] }
       const own = MemberStatus.create({ problems, version: metastoreVersion })
       return GetClusterStatusResponse.create({ members: [own], problems })
     }),

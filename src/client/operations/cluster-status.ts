@@ -96,7 +96,7 @@ export function clusterStatusOf(
     ...(archive && { archive }),
     ...(backupEncrypted !== undefined && { backupEncrypted }),
     ...(histories.length > 0 && { historySeconds: Math.min(...histories) }),
-    findings: findProblems(reports, nowMs, clockSkew),
+    findings: findProblems(reports, nowMs, clockSkew).map(({ fields: _, ...shown }) => shown),
   }
 }
 

@@ -38,12 +38,3 @@ export function namePartitions(partitions: readonly string[]): string {
   )
   return [...names, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
 }
-
-/** Counts the partitions in a list from {@link namePartitions}. */
-export function countNamedPartitions(names: string): number {
-  return [...names.matchAll(/\/(\d+)(?:-(\d+))?|and (\d+) more/g)].reduce(
-    (sum, [, first, last = first, more]) =>
-      sum + (more ? Number(more) : Number(last) - Number(first) + 1),
-    0,
-  )
-}

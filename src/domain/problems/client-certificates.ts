@@ -1,5 +1,5 @@
 import { formatSeconds } from '../../base/time/durations.js'
-import { type Problem, problem } from './kinds.js'
+import { namingProblem, type Problem } from './kinds.js'
 
 /** A certificate from a trusted CA that a client has presented. Times are Unix times. */
 export interface ClientCertificate {
@@ -26,10 +26,6 @@ const maxNoticeMs = 30 * 24 * hourMs
 const minLifetimeMs = 8 * 24 * hourMs
 const maxCertificates = 20
 const maxNameLength = 64
-
-export function describeCertificateOf(client: string): string {
-  return `the certificate of client ${JSON.stringify(client.slice(0, maxNameLength))}`
-}
 
 /**
  * The expiring or expired certificates that clients have used in the last hour. One is left out
@@ -64,7 +60,9 @@ export class ExpiringClients {
       if (nowMs - seenMs > hourMs || (renewal === 'seen' && connections === 0)) return []
       const left = Math.floor((untilMs - nowMs) / 1000)
       const when = left > 0 ? `expires in ${formatSeconds(left)}` : 'has expired'
-      return problem('client-certificate-expiring', `${describeCertificateOf(name)} ${when}`)
+      const detail = `the certificate of client ${JSON.stringify(name.slice(0, maxNameLength))} ${when}`
+      const maskedDetail = `the certificate of a client ${when}`
+      return namingProblem('client-certificate-expiring', detail, { maskedDetail, user: name })
     })
   }
 

@@ -1,8 +1,6 @@
-// Every user may read the status, so the member that serves it removes the names that the caller
-// may not list. It works on the text, because that is all that peers of earlier releases send.
+// Every user may read the status, so the member that serves it removes the names that the caller may not list.
 
-import { countNamedPartitions } from '../keys/topic-names.js'
-import { describeCertificateOf } from './client-certificates.js'
+import { namesShownBy, type ReportedProblem } from './kinds.js'
 
 /** Who reads the status. */
 export interface Reader {
@@ -11,42 +9,30 @@ export interface Reader {
   readonly mayListUsers: boolean
 }
 
-interface Described {
-  readonly id: string
-  readonly detail: string
-}
-
 /** Problems that differed only in a hidden name become one. */
-export function withoutHiddenNames<T extends Described>(
-  problems: readonly T[],
+export function withoutHiddenNames(
+  problems: readonly ReportedProblem[],
   reader: Reader,
-): T[] {
+): ReportedProblem[] {
   const shown = new Set<string>()
   return problems.flatMap((each) => {
-    const detail = detailFor(each, reader)
-    if (detail === each.detail) return each
+    if (mayRead(reader, each)) return each
+    // The title names nobody, so it serves for a problem that was sent without fields.
+    const detail = each.fields?.maskedDetail || each.title
     if (shown.has(detail)) return []
     shown.add(detail)
-    return { ...each, detail }
+    return { ...each, detail, fields: each.fields && { ...each.fields, user: '' } }
   })
 }
 
-function detailFor({ id, detail }: Described, reader: Reader): string {
-  if (id === 'partitions-waiting' && !reader.mayListTopics) return withoutTopics(detail)
-  if (id === 'client-certificate-expiring' && !reader.mayListUsers)
-    return withoutOtherUser(detail, reader.user)
-  return detail
-}
-
-function withoutTopics(detail: string): string {
-  const [, names, state = ''] = /^(.*?): (.*)$/s.exec(detail) ?? []
-  if (names === undefined) return 'some partitions are waiting'
-  const count = countNamedPartitions(names)
-  // The error of a failed copy, in parentheses, can name a topic too.
-  return `${count} ${count === 1 ? 'partition' : 'partitions'}: ${state.replace(/ \(.*\)/s, '')}`
-}
-
-function withoutOtherUser(detail: string, user: string | undefined): string {
-  if (user !== undefined && detail.startsWith(describeCertificateOf(user))) return detail
-  return `the certificate of a client ${/" ([^"]*)$/.exec(detail)?.[1] ?? 'is due for renewal'}`
+function mayRead(reader: Reader, { id, fields }: ReportedProblem): boolean {
+  switch (namesShownBy(id)) {
+    case 'topics':
+      return reader.mayListTopics
+    case 'users':
+      return reader.mayListUsers || (Boolean(fields?.user) && fields?.user === reader.user)
+    case undefined:
+      // A later release can add a kind with names.
+      return !fields?.maskedDetail || reader.mayListUsers
+  }
 }

@@ -3,7 +3,7 @@
 import { availabilityKinds } from './kinds/availability.js'
 import { backupKinds } from './kinds/backup.js'
 import { dataKinds } from './kinds/data.js'
-import type { ProblemSeverity } from './kinds/kind.js'
+import type { ProblemKind, ProblemSeverity } from './kinds/kind.js'
 import { resourceKinds } from './kinds/resource.js'
 import { securityKinds } from './kinds/security.js'
 
@@ -31,18 +31,51 @@ export interface Problem {
   readonly detail: string
   /** What to do, with commands and flags in backticks. A procedure has one step per line. */
   readonly remedy: string
+  /** @internal */
+  readonly fields?: ProblemFields | undefined
 }
 
-/** Every user may read `detail`. If it names a key, a topic or a user, add a rule to `hidden-names.ts`. */
-export function problem(id: ProblemId, detail: string): Problem {
+/** See the message FindingFields. */
+export interface ProblemFields {
+  readonly maskedDetail: string
+  readonly user: string
+  readonly awaited: readonly string[]
+}
+
+/** A problem as members exchange it, possibly of a kind or severity that this release lacks. */
+export interface ReportedProblem extends Omit<Problem, 'severity'> {
+  readonly severity: string
+}
+
+type NamingId = {
+  [Id in ProblemId]: (typeof problemKinds)[Id] extends { readonly names: string } ? Id : never
+}[ProblemId]
+
+/** Every user may read `detail`, so it must name no key, topic or user. See {@link namingProblem}. */
+export function problem(id: Exclude<ProblemId, NamingId>, detail: string): Problem {
   const { severity, title, remedy } = problemKinds[id]
   return { id, severity, title, detail, remedy }
 }
 
-/** Converts a problem that a member reported, possibly of a kind that this release lacks. */
-export function toProblem(reported: Readonly<Record<keyof Problem, string>>): Problem {
-  const { id, severity, title, detail, remedy } = reported
-  return { id, severity: severity === 'critical' ? severity : 'warning', title, detail, remedy }
+/** A problem whose `detail` names topics or a user. */
+export function namingProblem(
+  id: NamingId,
+  detail: string,
+  fields: Pick<ProblemFields, 'maskedDetail'> & Partial<ProblemFields>,
+): Problem {
+  const { severity, title, remedy } = problemKinds[id]
+  return { id, severity, title, detail, remedy, fields: { user: '', awaited: [], ...fields } }
+}
+
+export function namesShownBy(id: string): ProblemKind['names'] {
+  const kinds: Readonly<Record<string, ProblemKind>> = problemKinds
+  return kinds[id]?.names
+}
+
+export function toProblem(reported: ReportedProblem): Problem {
+  const { id, title, detail, remedy, fields } = reported
+  const severity = reported.severity === 'critical' ? 'critical' : 'warning'
+  return { id, severity, title, detail, remedy, ...(fields && { fields }) }
 }
 
 /** The remedy as a clause, for a log field or the end of a sentence. */

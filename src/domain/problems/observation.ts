@@ -1,6 +1,6 @@
 import { toHexId } from '../../base/ids.js'
 import type { ArchiveReport } from './archive-summary.js'
-import type { Problem } from './kinds.js'
+import type { ReportedProblem } from './kinds.js'
 
 /** What an observer, a client or a member, has learned about one member. */
 export interface Observation {
@@ -34,9 +34,7 @@ export interface ObservedDetails {
     | { readonly failing: boolean; readonly overdue?: boolean | undefined }
     | undefined
   readonly archive?: Omit<ArchiveReport, 'appliedIndex' | 'name' | 'hasLeader'> | undefined
-  readonly problems?:
-    | { readonly findings: readonly Readonly<Record<keyof Problem, string>>[] }
-    | undefined
+  readonly problems?: { readonly findings: readonly ReportedProblem[] } | undefined
   readonly version?: string | undefined
   readonly hasMemoryAlarm?: boolean | undefined
   readonly recovery?: { readonly awaited: readonly { readonly name: string }[] } | undefined

@@ -19,8 +19,8 @@ export function withOneRecoveryStep(
   return problems.flatMap((each) => {
     if (each.id === 'no-fault-tolerance' && allWork) return []
     if (each.id !== 'partitions-waiting') return each
-    const awaited = /: waiting for (.*)/s.exec(each.detail)?.[1]?.split(', ') ?? []
-    return awaited.every((name) => missing.includes(name))
+    const awaited = each.fields?.awaited
+    return awaited?.every((name) => missing.includes(name))
       ? { ...each, remedy: whileMissing }
       : each
   })

@@ -3,7 +3,7 @@
 import { asProgram } from '../../base/caller.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
-import { type Problem, problem } from '../../domain/problems/kinds.js'
+import { namingProblem, type Problem, problem } from '../../domain/problems/kinds.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
@@ -74,9 +74,14 @@ export function partitionProblems({
 export function heldProblems({
   partitions,
   awaited,
+  failure,
 }: ReturnType<TopicCounts['waiting']>): Problem[] {
   if (partitions.length === 0) return []
   const state =
     awaited.length > 0 ? `waiting for ${awaited.join(', ')}` : 'comparing and copying records'
-  return [problem('partitions-waiting', `${namePartitions(partitions)}: ${state}`)]
+  // The error can name a topic too.
+  const detail = `${namePartitions(partitions)}: ${state}${failure ? ` (${failure})` : ''}`
+  const count = partitions.length === 1 ? '1 partition' : `${partitions.length} partitions`
+  const fields = { maskedDetail: `${count}: ${state}`, awaited }
+  return [namingProblem('partitions-waiting', detail, fields)]
 }

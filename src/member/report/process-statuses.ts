@@ -19,6 +19,7 @@ import { nameOf, type Observation } from '../../domain/problems/observation.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import {
   type BackupStatus,
+  Finding,
   type GetClientActivityRequest,
   type GetClientActivityResponse,
   type GetClusterStatusResponse,
@@ -73,7 +74,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
   own(): MemberStatus {
     const { environment, store, tls, peers, problems, progress } = this.#options
     const memberId = store.getRaftStatus().nodeId
-    const findings = problems.current()
+    const findings = problems.current().map(Finding.create)
     const descriptions = unhealthyKinds.flatMap((kind) =>
       findings
         .filter(({ id }) => id === kind)
@@ -122,7 +123,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       return { member, status: details?.status, details }
     })
     const findings = findProblems(observations, clock.dateMs(), clockSkewOf(clocks.flat()))
-    return { members, problems: { descriptions: [], findings } }
+    return { members, problems: { descriptions: [], findings: findings.map(Finding.create) } }
   }
 
   ask(memberId: bigint, signal: CancelSignal): Promise<MemberStatus> {

@@ -4,6 +4,7 @@ import { certificateProblems } from '../../../src/domain/problems/certificates.j
 import { clockSkewOf } from '../../../src/domain/problems/clocks.js'
 import { findProblems } from '../../../src/domain/problems/find-problems.js'
 import { byKind, problem } from '../../../src/domain/problems/kinds.js'
+import { heldProblems } from '../../../src/member/report/local-problems.js'
 import { ArchiveStatus, Member, MemberStatus, StatusResponse } from '../../../src/wire/index.js'
 
 const [minute, hour, day] = [60, 3600, 86_400]
@@ -27,9 +28,9 @@ const writer = (archivedRevision: number) => ({
 const unarchived = {
   problems: { descriptions: [], findings: [problem('backup-behind', 'no snapshot yet')] },
 }
-const held = (state: string) => problem('partitions-waiting', `orders/0: ${state}`)
-const recovering = (state: string, archive = {}) => ({
-  problems: { descriptions: [], findings: [held(state), problem('recovery-incomplete', 'm3')] },
+const held = (awaited: string[]) => heldProblems({ partitions: ['orders/0'], awaited })[0]
+const recovering = (awaited: string[], archive = {}) => ({
+  problems: { descriptions: [], findings: [held(awaited), problem('recovery-incomplete', 'm3')] },
   recovery: { awaited: [{ name: 'm3' }] },
   archive: ArchiveStatus.create({ writing: true, ...archive }),
 })
@@ -72,17 +73,17 @@ test.each([
   ],
   [
     'a recovery that has two of its members',
-    [observed(1, {}, recovering('waiting for m3', { lagMs: 61_000 })), observed(2)],
+    [observed(1, {}, recovering(['m3'], { lagMs: 61_000 })), observed(2)],
     ['partitions-waiting', 'recovery-incomplete'],
   ],
   [
     'a failing backup during a recovery',
-    [observed(1, {}, recovering('waiting for m3', { lagMs: 61_000, failing: true }))],
+    [observed(1, {}, recovering(['m3'], { lagMs: 61_000, failing: true }))],
     ['partitions-waiting', 'backup-failing', 'backup-behind', 'recovery-incomplete'],
   ],
   [
     'a member that is down during a recovery',
-    [observed(1, {}, recovering('waiting for m3')), observed(2), down(4)],
+    [observed(1, {}, recovering(['m3'])), observed(2), down(4)],
     ['partitions-waiting', 'member-unreachable', 'no-fault-tolerance', 'recovery-incomplete'],
   ],
   [
@@ -147,13 +148,16 @@ test('an idle archive is up to date only while some member can write it', () => 
 })
 
 test.each([
-  ['waiting for m3', false],
-  ['comparing and copying records', false],
-  ['waiting for m3, the backup', true],
-])('partitions that are "%s" in a recovery have a next step of their own: %s', (state, hasOwn) => {
-  const [{ remedy }] = findProblems([observed(1, {}, recovering(state))], 0)
-  expect(remedy === held(state).remedy).toBe(hasOwn)
-})
+  [['m3'], false],
+  [[], false],
+  [['m3', 'the backup'], true],
+])(
+  'partitions that wait for %j in a recovery have a next step of their own: %s',
+  (awaited, hasOwn) => {
+    const [{ remedy }] = findProblems([observed(1, {}, recovering(awaited))], 0)
+    expect(remedy === held(awaited).remedy).toBe(hasOwn)
+  },
+)
 
 test("a kind's remedy includes the further step of any one member", () => {
   const plain = problem('disk-full', 'a')

@@ -7,7 +7,12 @@ import { type Reader, withoutHiddenNames } from '../../../domain/problems/hidden
 import { type Route, unary } from '../../../net/rpc/method.js'
 import type { CallerOptions, Store } from '../../../store/store.js'
 import { AdminService } from '../../../wire/generated/services.js'
-import { GetClusterStatusResponse, MemberStatus, type Problems } from '../../../wire/index.js'
+import {
+  Finding,
+  GetClusterStatusResponse,
+  MemberStatus,
+  type Problems,
+} from '../../../wire/index.js'
 import { storeRoute } from '../call-options.js'
 
 /** Provides member statuses. Each member reports its own. */
@@ -74,7 +79,10 @@ function readerOf({ auth, gate }: Store, call: CallerOptions): Reader {
 
 function shownTo(reader: Reader, status: GetClusterStatusResponse): GetClusterStatusResponse {
   const shown = (problems: Problems | undefined): Problems | undefined =>
-    problems && { ...problems, findings: withoutHiddenNames(problems.findings, reader) }
+    problems && {
+      ...problems,
+      findings: withoutHiddenNames(problems.findings, reader).map(Finding.create),
+    }
   return GetClusterStatusResponse.create({
     members: status.members.map((each) => ({ ...each, problems: shown(each.problems) })),
     problems: shown(status.problems),

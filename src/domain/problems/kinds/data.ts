@@ -49,6 +49,7 @@ export const dataKinds = {
   'partitions-waiting': {
     severity: 'critical',
     scope: 'cluster',
+    names: 'topics',
     title: 'Topic partitions wait for their best copy after a recovery',
     remedy: [
       'Recover and start each machine that they wait for, and keep the backup reachable.',

@@ -50,6 +50,7 @@ export const securityKinds = {
   'client-certificate-expiring': {
     severity: 'warning',
     scope: 'member',
+    names: 'users',
     title: 'A client certificate is due for renewal',
     remedy:
       'Run `metastore cert renew` or use your own CA, and reconnect the client with its new certificate. If several clients share the user, renew them all; this can then take an hour to clear.',

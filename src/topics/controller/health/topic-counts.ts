@@ -4,6 +4,14 @@ import { noPartitions, type PartitionFindings, type PartitionTotals } from './pa
 /** Exponential buckets starting at 10 ms. */
 const waitSeconds = doubled(0.01, 12)
 
+/** The partitions that a recovery holds, as `TOPIC/NUMBER`, and whose copies they wait for. */
+export interface WaitingPartitions {
+  readonly partitions: readonly string[]
+  readonly awaited: readonly string[]
+  /** Why an awaited copy has failed. */
+  readonly failure?: string
+}
+
 /** Topic counters since startup, exported at `/metrics`. */
 export class TopicCounts {
   created = 0
@@ -17,7 +25,7 @@ export class TopicCounts {
   unhealthy: () => PartitionTotals = () => noPartitions
   findings = (): PartitionFindings => ({ totals: noPartitions })
   /** The partitions that a recovery holds, and whose copies they wait for. */
-  waiting = (): { partitions: string[]; awaited: string[] } => ({ partitions: [], awaited: [] })
+  waiting = (): WaitingPartitions => ({ partitions: [], awaited: [] })
   /** Says which replicas keep this member unready, if any. Call it after a linearizable read. */
   awaitedReplicas: () => Promise<string | undefined> = async () => undefined
   /** Whether the last attempt to open this member's partitions failed. */

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { problem } from '../../../../src/domain/problems/kinds.js'
+import { ExpiringClients } from '../../../../src/domain/problems/client-certificates.js'
 import { ProblemSources } from '../../../../src/domain/problems/problem-sources.js'
+import { heldProblems } from '../../../../src/member/report/local-problems.js'
 import { unbound } from '../../../support/bound-store.js'
 import { grant, turnOnAuth } from '../../../support/users.js'
 import { type HttpMember, serveHttp } from '../../http/http-member.js'
 
-// As a 0.9.0 peer words them.
 const topic = 'orders/0-2: waiting for b'
 const user = 'the certificate of client "billing" has expired'
 const own = 'the certificate of client "ann" has expired'
@@ -16,9 +16,13 @@ let served: HttpMember
 
 beforeEach(async () => {
   served = await serveHttp('--bcrypt-cost=4')
+  const clients = new ExpiringClients()
+  for (const name of ['billing', 'ann']) {
+    clients.record({ name, fromMs: 0, untilMs: 1, event: 'rejected' }, 2)
+  }
   vi.spyOn(ProblemSources.prototype, 'current').mockReturnValue([
-    problem('partitions-waiting', topic),
-    ...[user, own].map((detail) => problem('client-certificate-expiring', detail)),
+    ...heldProblems({ partitions: ['orders/0', 'orders/1', 'orders/2'], awaited: ['b'] }),
+    ...clients.problems(2),
   ])
 })
 
@@ -35,7 +39,11 @@ async function detailsFor(headers = {}) {
   const { text } = await served.post('/v3/metastore/cluster/status', {}, headers)
   const { members, problems } = JSON.parse(text)
   expect(members[0].problems).toEqual(problems)
-  return problems.findings.map(({ detail }) => detail)
+  const details = problems.findings.map(({ detail }) => detail)
+  for (const name of ['orders', 'billing']) {
+    expect(text.includes(name), `other fields name ${name}`).toBe(details.join().includes(name))
+  }
+  return details
 }
 
 test('the status has all names without authentication, and for root', async () => {
