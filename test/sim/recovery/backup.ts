@@ -40,8 +40,8 @@ export class Backup {
   flags: string[] = []
   readonly #bucket: SimulatedBucket
   readonly #isEncrypted: boolean
-  /** The topic records that a restore would have loaded at any audit since the last loss, each with the keys of the last such audit. */
-  readonly #loaded = new Map<string, readonly string[]>()
+  /** The topic records that a restore would have loaded at any audit since the last loss. */
+  readonly #loaded = new Set<string>()
   /** What each file held before it was damaged in place, by its damaged contents. */
   readonly #intact = new WeakMap<Buffer, Buffer>()
   #copy = new Map<string, Buffer>()
@@ -84,11 +84,6 @@ export class Backup {
   /** Whether a restore would have loaded this topic record at any {@link audit} since the last loss. */
   hasRecord(record: string): boolean {
     return this.#loaded.has(record)
-  }
-
-  /** The keys with which a restore would last have loaded this record. */
-  keysWith(record: string): readonly string[] {
-    return this.#loaded.get(record) ?? []
   }
 
   save(): void {
@@ -146,7 +141,7 @@ export class Backup {
     this.restored = await restoreFrom(this.reader(), writtenRange)
     this.hadGap ||= this.restored.hasGap === true
     for (const key of this.held) this.everHeld.add(key)
-    for (const record of this.restored.records) this.#loaded.set(record, this.held)
+    for (const record of this.restored.records) this.#loaded.add(record)
   }
 
   /** @param mended are damaged files that it shows as they were */

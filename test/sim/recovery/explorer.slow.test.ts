@@ -22,6 +22,7 @@ const scenarios = new Set([
   '1 backup auto: grow, grow, shrink a, lose-all',
   '3 backup topics: shrink b, grow, kill c, blackout, force c',
   '3 backup auto topics: restore-archive, replace-volumes',
+  '3 backup auto topics: snapshot, restore-file, wipe ab',
   '3 backup: blackout, recover a local, shrink b',
   '1 auto: grow, grow, old-disk a, start a',
   '3: fill b, shrink a, grow',

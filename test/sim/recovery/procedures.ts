@@ -1,10 +1,9 @@
-// The manual's procedures other than `recover`. Each does nothing where an operator would not attempt it.
+// The manual's procedures other than a single `recover`. Each does nothing where an operator would not attempt it.
 
 import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
-import { runFileRestore, runRestore } from '../archive/restore-command.js'
+import { runFileRestore } from '../archive/restore-command.js'
 import { dataDirectory } from '../world/machine.js'
 import { readyz } from '../world/readyz.js'
-import { keyFile } from './backup.js'
 import type { Site } from './site.js'
 import { type Stage, type Step, step } from './step.js'
 
@@ -80,50 +79,22 @@ async function saveSnapshot({ site, oracle, snapshots }: Stage): Promise<void> {
   if (bytes) snapshots.push({ bytes, keys: group.keys })
 }
 
-async function restoreFile(stage: Stage): Promise<void> {
-  const { site, oracle, snapshots } = stage
+/** Moves each member's data away, and runs `snapshot restore`. If a run fails, all the data moves back. */
+async function restoreFile({ site, oracle, snapshots }: Stage): Promise<void> {
   const snapshot = snapshots.at(-1)
   if (!snapshot) return
+  const { bytes, keys } = snapshot
   await site.stop(site.names)
   // The command warns that it cannot see earlier restores, and asks for a larger `--bump-revision`.
   const highest = Math.max(...[...oracle.ledger.writes.values()].map(({ revision }) => revision))
   const raisedBy = defaultRaise * (1 + Math.floor(highest / defaultRaise))
-  await restoreEach(stage, snapshot.keys, (name, flags) =>
-    runFileRestore(site.machine(name), flags, snapshot.bytes, raisedBy),
-  )
-  // The backup learns of this restore only from its timeline.
-  const era = oracle.ledger.eras.at(-1)
-  if (era.procedure === 'restore') era.isErased = true
-  oracle.records.passOverBackup()
-}
-
-/** Returns what the last run has said about topics. */
-export async function restoreArchive(stage: Stage): Promise<readonly string[]> {
-  const { site } = stage
-  let warnings: readonly string[] = []
-  if (site.backup.access !== 'working') return warnings
-  await site.stop(site.names)
-  await site.backup.audit()
-  await restoreEach(stage, site.backup.held, async (name, flags) => {
-    site.backup.giveKeys(site.machine(name).disk)
-    const source = { keyFile: site.has('keys') ? keyFile : undefined }
-    warnings = (await runRestore(site.machine(name), flags, source)).missingRecords
-  })
-  return warnings
-}
-
-/** Moves each member's data away, and runs `snapshot restore`. If a run fails, all the data moves back. */
-async function restoreEach(
-  { site, oracle }: Stage,
-  keys: readonly string[],
-  restore: (name: string, flags: readonly string[]) => Promise<unknown>,
-): Promise<void> {
   const flags = [`--initial-cluster-token=restored-${site.nowMs}`, '--initial-cluster-state=new']
   const disks = site.names.map((name) => site.machine(name).disk)
   try {
     for (const name of site.names) {
       site.machine(name).wipeDisk()
-      await site.complete(restore(name, [...site.flagsOf(name), ...flags]))
+      const own = [...site.flagsOf(name), ...flags]
+      await site.complete(runFileRestore(site.machine(name), own, bytes, raisedBy))
     }
   } catch (error) {
     site.note(`  the restore fails: ${error.message}`)
@@ -132,10 +103,26 @@ async function restoreEach(
     return
   }
   const era = oracle.ledger.begin('restore')
+  // The backup learns of this restore only from its timeline.
+  oracle.ledger.eras.at(-1).isErased = true
   for (const name of site.names) {
     oracle.records.forget(name)
     oracle.ledger.disks.set(name, { keys, era })
     site.launch(name, ...flags)
+  }
+  oracle.records.passOverBackup()
+}
+
+/** Builds a new cluster on empty disks: `recover --from backup` on one machine, and `recover` on the others. */
+async function restoreArchive({ site, oracle, operator }: Stage): Promise<void> {
+  if (site.backup.access !== 'working') return
+  await site.stop(site.names)
+  await site.backup.audit()
+  for (const name of site.names) oracle.wipe(name)
+  for (const [at, name] of site.names.entries()) {
+    await operator.recover([name], at === 0 ? { from: 'backup' } : {})
+    await site.settle(5000, [name])
+    await oracle.observe()
   }
 }
 

@@ -3,7 +3,7 @@
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { groupIdOf } from '../../../src/topics/controller/index.js'
 import * as wire from '../../../src/wire/index.js'
-import type { Era, Group, Ledger } from './ledger.js'
+import type { Era, Group } from './ledger.js'
 import type { Site } from './site.js'
 
 const requestMs = 400
@@ -55,7 +55,6 @@ export class RecordOracle {
 
   constructor(
     private readonly site: Site,
-    private readonly ledger: Pick<Ledger, 'writes'>,
     private readonly report: (rule: number, kind: string, detail: string) => void,
   ) {}
 
@@ -394,17 +393,9 @@ export class RecordOracle {
       (record) =>
         isDue(record) && own.get(record).era !== era && this.site.backup.hasRecord(record),
     )
-    // `snapshot restore` does not record which records it kept, so a later recovery or `accept-loss` uses only those that the new cluster has archived.
-    const restoredAt = (this.#accepted.has(place) ? line : era.ancestors).findLastIndex(
-      ({ procedure }) => procedure === 'restore',
-    )
-    const isSinceRestore = (key: string) =>
-      line.indexOf(this.ledger.writes.get(key)?.era) >= restoredAt
     const fresh = saved.filter(
       (record) =>
-        !this.#unsaved.has(record) &&
-        !line.some((each) => this.#dropped.get(each)?.has(record)) &&
-        (restoredAt < 0 || this.site.backup.keysWith(record).some(isSinceRestore)),
+        !this.#unsaved.has(record) && !line.some((each) => this.#dropped.get(each)?.has(record)),
     )
     if (fresh.length > 0)
       this.report(11, 'the records in the backup are ignored', `${fresh} of ${place}`)

@@ -66,7 +66,7 @@ export const regressions = [
       '3 backup topics: recover a local, wipe c, recover b local, boot-copy b, prepare abc local, move ab, partition c, blackout, wipe b, prepare b any, recover b backup, replicas 108, replicas 6',
   },
   {
-    fault: 'snapshot restore reuses the revisions of a recovery that has no timeline yet',
+    fault: 'a restore reuses the revisions of a recovery that has no timeline yet',
     seed: 1,
     steps: '1 backup: blackout, recover a local, blackout, restore-archive',
   },
@@ -81,7 +81,7 @@ export const regressions = [
     fault:
       'a member that has lost its restored data before its first start serves empty partitions',
     seed: 1,
-    steps: '3 backup auto topics: wait, partition a, restore-archive, wipe a',
+    steps: '3 backup auto topics: wait, snapshot, partition a, restore-file, wipe a',
   },
   {
     fault: 'a member on an old disk writes to the empty timeline of a later fork',
@@ -90,12 +90,12 @@ export const regressions = [
       '1 backup auto topics: force a, blackout, slow-uploads, recover a any, race, start a, old-disk a',
   },
   {
-    fault: 'a recovery is expected to use records from before a snapshot restore',
+    fault: 'a recovery just after a restore of the archive ignores its records',
     seed: 45000252,
     steps: '3 backup auto wal users topics: restore-archive, wipe ab',
   },
   {
-    fault: 'accept-loss is expected to use records from before a snapshot restore',
+    fault: 'accept-loss just after a restore of the archive ignores its records',
     seed: 45000252,
     steps: '3 backup auto wal users topics: restore-archive, wipe b',
   },

@@ -4,7 +4,7 @@ import { vi } from 'vitest'
 import { RecordRuns } from '../../../src/archive/writer/record-run.js'
 import * as missing from '../../../src/topics/backup/missing-records.js'
 import type { ExplorerBug } from '../run/exploration.js'
-import { isWhole, restoreArchive } from './procedures.js'
+import { isWhole } from './procedures.js'
 import type { Stage } from './step.js'
 
 const staleMs = 15_000
@@ -15,7 +15,6 @@ const restores: readonly ((stage: Stage) => Promise<readonly string[]>)[] = [
     const [{ result }] = await operator.recover([site.names[0]], { from: 'backup' })
     return result?.warnings ?? []
   },
-  restoreArchive,
   async ({ site }) => {
     for (const name of site.names) site.launch(name)
     await site.settle(20_000)
@@ -55,7 +54,7 @@ export async function restoreStale(stage: Stage, count: string): Promise<void> {
       offset !== undefined && atMs > site.nowMs - staleMs - 6000 && !backup.hasRecord(record),
   )
   const stale = new Set(unsaved.map(([, { request }]) => request.topic))
-  const warnings = await restores[Number(count) % (site.has('auto') ? 3 : 2)](stage)
+  const warnings = await restores[site.has('auto') && Number(count) % 4 >= 2 ? 1 : 0](stage)
   const named = new Map(
     [...warnings.join().matchAll(/(\w+) \(by (\d+) s\)/g)].map(([, topic, by]) => [topic, +by]),
   )
@@ -68,9 +67,9 @@ export async function restoreStale(stage: Stage, count: string): Promise<void> {
 }
 
 export const staleBugs: readonly ExplorerBug[] = [
-  ...['recover', 'snapshot restore', '--restore-if-empty'].map((command, at) => ({
+  ...['recover', '--restore-if-empty'].map((command, at) => ({
     name: `${command} ignores the age of records`,
-    steps: `1 backup auto topics: restore-stale ${[3, 1, 5][at]}`,
+    steps: `1 backup auto topics: restore-stale ${[1, 3][at]}`,
     violation: 'rule 14, a restore is silent about stale records',
     inject: ignoreLags,
   })),
