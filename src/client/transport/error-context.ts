@@ -57,7 +57,7 @@ export function startAdvice(message: string): string | undefined {
     ) ?? []
   if (port === undefined && path === undefined) return undefined
   const flag = path === undefined ? ` --port ${port}` : ` --listen-client-urls unix://${path}`
-  return `if no server is running, start one with \`metastore${port === '2379' ? '' : flag}\``
+  return `restart that server with its usual settings or, if there is none yet, start one with \`metastore${port === '2379' ? '' : flag}\``
 }
 
 /** Returns the user that a client certificate names. */
