@@ -127,8 +127,8 @@ const mayImport: Record<string, readonly string[]> = {
 /** The entries of `src/member/`, from the lowest layer up. Each may import those before it. */
 const memberLayers = [
   'configuration',
-  'data-directory',
   'migrations',
+  'data-directory',
   'environment.ts',
   'etcd',
   'admission',
@@ -238,12 +238,17 @@ describe('the source tree', () => {
     expect(wrong).toEqual([])
   })
 
-  test('only member startup imports the readers of old formats', () => {
+  test('only member startup and the data directory import the readers of old formats', () => {
     const imports = sources
       .filter(({ path }) => moduleOf(path) !== 'member/migrations')
       .flatMap(({ path, imports }) => imports.map(({ from = '' }) => [path, from]))
       .filter(([, from = '']) => moduleOf(from) === 'member/migrations')
-    expect(imports).toEqual([['src/member/open/open-data.ts', 'src/member/migrations/index.ts']])
+    expect(imports.sort()).toEqual([
+      ['src/member/data-directory/entries.ts', 'src/member/migrations/unfinished-installs.ts'],
+      ['src/member/data-directory/recovery-record.ts', 'src/member/migrations/recovery-v1.ts'],
+      ['src/member/data-directory/survey.ts', 'src/member/migrations/unfinished-installs.ts'],
+      ['src/member/open/open-data.ts', 'src/member/migrations/index.ts'],
+    ])
   })
 
   test('there are no import cycles', () => {

@@ -68,6 +68,19 @@ test('a recovery in format 1 can be continued', async () => {
   expect((await open(dataDirectory)).seed.stage).toBe('done')
 })
 
+test.each([1, 2])(
+  'a seed record in format %i without an ancestry gets a fork that gives up nothing',
+  async (formatVersion) => {
+    await using folder = await temporaryFolder('upgrade')
+    unpackFixture('recovery', 'level', folder.path)
+    const dataDirectory = join(folder.path, 'seed')
+    const stored = { ...(await storedRecord(dataDirectory)), formatVersion, isMoved: false }
+    await writeFile(join(dataDirectory, 'recovery.json'), JSON.stringify(stored))
+    const { id, clusterId, position, ancestry } = (await open(dataDirectory)).seed
+    expect(ancestry).toMatchObject([{ id, parent: { clusterId, end: position }, givenUp: [] }])
+  },
+)
+
 test('records in format 2, offers and ancestries are read as they were written', async () => {
   await using folder = await temporaryFolder('upgrade')
   unpackFixture('recovery-2', 'level', folder.path)
@@ -104,7 +117,7 @@ test('records in format 2, offers and ancestries are read as they were written',
   })
 })
 
-test('a recovery in format 2 can be continued, and ends in format 1 to permit a downgrade', async () => {
+test('a recovery in format 2 can be continued', async () => {
   await using folder = await temporaryFolder('upgrade')
   unpackFixture('recovery-2', 'level', folder.path)
   const configuration = recordedMember(folder.path, 'seed')
@@ -126,7 +139,7 @@ test('a recovery in format 2 can be continued, and ends in format 1 to permit a 
     expect(header.revision).toBeGreaterThanOrEqual(ancestry[1].revision)
     await expect
       .poll(() => storedRecord(configuration.dataDirectory))
-      .toMatchObject({ formatVersion: 1, id, stage: 'done' })
+      .toMatchObject({ formatVersion: 2, id, stage: 'done' })
   } finally {
     await member.close()
   }

@@ -1,4 +1,5 @@
 import { setAsideFolderName } from '../../base/disk/set-aside.js'
+import { oldRetiringName } from '../migrations/unfinished-installs.js'
 
 /** Identifies the member that owns a directory. Without it, the directory has no data. */
 export const recordFileName = 'member.json'
@@ -36,8 +37,8 @@ const entries = {
   ],
   /** Shows that an install has begun. */
   staging: [stagedRecordName, loadingFolder],
-  /** Shows that the data is being set aside. Releases up to 0.3.0 wrote `discarded`. */
-  retiring: [/^setting-aside-\d+$/, 'discarded'],
+  /** Shows that the data is being set aside. */
+  retiring: [/^setting-aside-\d+$/, oldRetiringName],
   /** All that an install may create, and so all that is removed after an unfinished one. */
   installed: [
     recordFileName,

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import * as v from 'valibot'
 import {
+  type Fork,
   forkSchema,
   historySchema,
   idSchema as id,
@@ -9,10 +10,11 @@ import {
 import { Mutex } from '../../base/async/mutex.js'
 import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
 import { parseJson } from '../../base/encoding/parse-json.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
 import { withHexIds } from '../../base/ids.js'
 import { advise } from '../../domain/remedies/advise.js'
+import { migrateRecoveryRecord } from '../migrations/recovery-v1.js'
 import { recoveryRecordName } from './entries.js'
 import { hexId, newerRecordProblem } from './json-record.js'
 import { type DirectoryLocation, unusable, withReason } from './location.js'
@@ -56,8 +58,8 @@ const seedSchema = v.object({
   stage: v.picklist(['prepared', 'forcing', 'serving', 'done']),
   position: positionSchema,
   highest: v.object({ revision: v.number(), term: v.number() }),
-  /** Ends with this recovery's fork. Absent in format 1. */
-  ancestry: v.optional(v.pipe(v.array(forkSchema), v.readonly())),
+  /** Ends with this recovery's fork. */
+  ancestry: v.pipe(v.array(forkSchema), v.nonEmpty(), v.readonly()),
   /** What `--keep-access` has kept, until the data has it: an `Access` message, with password hashes. */
   access: v.optional(v.pipe(v.string(), v.base64())),
   /** Whether the backup has a claim for this recovery. */
@@ -80,6 +82,13 @@ export type SeedRecord = Readonly<v.InferOutput<typeof seedSchema>>
 export type JoinRecord = Readonly<v.InferOutput<typeof joinSchema>>
 /** What `metastore recover` has left for the member's next start. */
 export type RecoveryRecord = SeedRecord | JoinRecord
+
+/** The fork with which this recovery begins. */
+export function forkOf({ ancestry }: SeedRecord): Fork {
+  const fork = ancestry.at(-1)
+  invariant(fork !== undefined, 'a prepared seed has a fork')
+  return fork
+}
 
 /** Whether the member is a seed that has never served. */
 export function isUnstartedSeed(
@@ -146,7 +155,7 @@ export class RecoveryFile {
     const newer = newerRecordProblem(json, this.path, 'recoveryRecord')
     if (newer !== undefined)
       throw new MetastoreError('program-too-old', `the data directory ${newer}`)
-    const parsed = v.safeParse(schema, migrated(json))
+    const parsed = v.safeParse(schema, migrateRecoveryRecord(json))
     if (parsed.success) return parsed.output
     throw unusable(
       this.#location,
@@ -165,19 +174,7 @@ export class RecoveryFile {
   }
 }
 
-const firstFormat = v.looseObject({ formatVersion: v.literal(1), isReady: v.boolean() })
-
-/** 0.8.0 set the data aside at once, unless it was the source, and did not record where. */
-function migrated(json: unknown): unknown {
-  if (!v.is(firstFormat, json)) return json
-  return { ...json, isMoved: json.isReady && json.source !== 'local' }
-}
-
 function encode(record: RecoveryRecord): Buffer {
-  // A finished recovery needs no more than format 1, and so permits a downgrade.
-  const json =
-    record.kind === 'seed' && record.stage === 'done'
-      ? { formatVersion: 1, ...record, isMoved: undefined, own: undefined, ancestry: undefined }
-      : { formatVersion: currentFormat('recoveryRecord'), ...record }
+  const json = { formatVersion: currentFormat('recoveryRecord'), ...record }
   return Buffer.from(`${JSON.stringify(json, withHexIds, 2)}\n`)
 }

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { IncompleteDirectory } from '../../base/disk/directory-errors.js'
 import { type FileSystem, readWholeFile } from '../../base/disk/file-system.js'
 import { advise } from '../../domain/remedies/advise.js'
+import { readOldInstall } from '../migrations/unfinished-installs.js'
 import {
   importRecordName,
   isEntry,
@@ -97,17 +98,14 @@ async function leftoversIn(
 ): Promise<string[] | undefined> {
   if (names.some(isEntry('started', 'reserve'))) return undefined
   if (names.includes(recordFileName) && !isDataUncommitted) return undefined
-  // Releases up to 0.5.0 built everything in the loading folder, and then moved it up.
-  const built = await entriesOf(files, { path: join(path, loadingFolder) })
-  const isStaged =
-    isDataUncommitted || names.includes(stagedRecordName) || built.includes(recordFileName)
-  // Their imports have only the import record as proof.
+  const loading = await entriesOf(files, { path: join(path, loadingFolder) })
+  const old = readOldInstall(loading, names.filter(isEntry('installed')), recordFileName)
+  const isStaged = isDataUncommitted || names.includes(stagedRecordName) || old.isStaged
+  // An import may have only its own record as proof.
   const isProven =
     (names.includes(loadingFolder) && isStaged) ||
     (await readImportRecord(files, path))?.isComplete === false
-  return isProven
-    ? names.filter(isEntry('installed')).filter((name) => !built.includes(name))
-    : undefined
+  return isProven ? old.loaded : undefined
 }
 
 async function ownerOf(

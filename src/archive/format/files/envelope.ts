@@ -44,17 +44,11 @@ const at = {
 }
 
 /** The header includes `key`, so that the file is valid under no other name. */
-export function seal(
-  kind: Kind,
-  key: string,
-  fields: object,
-  body = emptyBuffer,
-  version = currentFormat(kind),
-): ArchiveFile {
+export function seal(kind: Kind, key: string, fields: object, body = emptyBuffer): ArchiveFile {
   const header = Buffer.from(JSON.stringify({ ...fields, key }, withHexIds))
   const bytes = Buffer.concat([Buffer.alloc(at.header), header, body])
   bytes.write(magics[kind], 'latin1')
-  bytes.writeUInt32LE(version, at.version)
+  bytes.writeUInt32LE(currentFormat(kind), at.version)
   bytes.writeUInt32LE(crc32(bytes.subarray(0, at.versionCrc)), at.versionCrc)
   bytes.writeUInt32LE(header.length, at.headerBytes)
   bytes.writeUInt32LE(body.length, at.bodyBytes)

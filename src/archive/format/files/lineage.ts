@@ -2,7 +2,7 @@ import * as v from 'valibot'
 import { hasCode } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import type { Target } from '../../target/index.js'
-import { openHeader, seal } from './envelope.js'
+import { openHeader, writeRecord } from './envelope.js'
 import { maxManifestHeaderBytes } from './manifests.js'
 import { archiveFolder } from './names.js'
 
@@ -14,7 +14,7 @@ export interface TimelineLineage {
   readonly supersedes: readonly string[]
   /** The timelines that it may be a mere copy of, and so does not replace. Absent in format 1. */
   readonly contests?: readonly string[] | undefined
-  /** When it began, which its snapshots no longer show after retention. Absent in format 1. */
+  /** When it began, which its snapshots no longer show after retention. Absent in format 1, and in what a restore leaves. */
   readonly startMs?: number | undefined
 }
 
@@ -64,9 +64,7 @@ export function writeLineage(
     contests: contests?.slice(-maxListedTimelines),
     startMs,
   }
-  // A trial restore records no start, and so leaves the archive readable for 0.5.0.
-  const version = startMs === undefined ? 1 : 2
-  return target.put(key, seal('archiveLineage', key, header, undefined, version).bytes, { signal })
+  return writeRecord(target, 'archiveLineage', key, header, signal)
 }
 
 /**

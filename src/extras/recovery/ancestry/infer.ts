@@ -1,5 +1,5 @@
 // Compares logs that no recorded fork separates. They may still have forked, because old disks that form a
-// quorum record nothing, and neither did the recoveries of earlier releases.
+// quorum record nothing, and a stored history may lack its fork ID.
 
 import { type Extent, isSamePosition, type Position } from '../../../archive/format/index.js'
 import { unseenTerms } from '../../../consensus/driver/index.js'
@@ -46,7 +46,7 @@ export function mayBeRecoveredSince(
   return later.end.term - earlier.end.term >= unseenTerms / 2
 }
 
-/** Of a recovery's source, 0.8.0 records only where it ends. */
+/** A history of which only the end is known. */
 export function extentAt(clusterId: bigint, end: Position): Extent {
   return { clusterId, origins: [], memberIds: [], end }
 }

@@ -11,7 +11,11 @@ import {
   advertisedPeerUrls,
   type MemberConfiguration,
 } from '../../../member/configuration/index.js'
-import type { RecoveryRecord, SeedRecord } from '../../../member/data-directory/recovery-record.js'
+import {
+  forkOf,
+  type RecoveryRecord,
+  type SeedRecord,
+} from '../../../member/data-directory/recovery-record.js'
 import { PeerCluster, type PeerClusterRequest, type PeerRecovery } from '../../../wire/index.js'
 import { extentAt } from './infer.js'
 
@@ -41,20 +45,18 @@ function seedOffer(
   isStarting: boolean,
 ): Offer {
   const {
-    ancestry = [],
+    ancestry,
     isDeliberate: isNamed,
     highest: { term },
   } = seed
-  const fork = ancestry.at(-1)
-  if (fork === undefined) {
-    const offer = claimedOffer({ ...machine, ...seed, term, dateMs: 0 }, isStarting)
-    return seed.source === 'local' ? { ...offer, history: own } : offer
-  }
-  const history = { ...fork.parent, ancestry: ancestry.slice(0, -1) }
+  const fork = forkOf(seed)
+  // A fork without members says only where its source ends. Local data can say the rest.
+  const isBare = seed.source === 'local' && fork.parent.memberIds.length === 0
+  const history = isBare ? own : { ...fork.parent, ancestry: ancestry.slice(0, -1) }
   return { ...machine, history, seed: { fork, isNamed, isStarting, term } }
 }
 
-/** Stands in for the offer of a seed that has made none, as those of 0.8.0. Nothing shows whether it has started. */
+/** Stands in for the offer of a seed that has left only its claim. Nothing shows whether it has started. */
 export function claimedOffer(claim: Omit<RecoveryClaim, 'replaces'>, isStarting = true): Offer {
   const { id, name, peerUrls, dateMs, term, position, isDeliberate: isNamed } = claim
   const history = extentAt(claim.clusterId, position)

@@ -145,7 +145,7 @@ export function openClaim(facts: RecoveryFacts): Claim | undefined {
 
 /** Whether another seed began serving while this one wrote its claim. Until it has a timeline, only its fork shows that. */
 function isOvertaken({ prepared, backup }: RecoveryFacts, claim: Claim): boolean {
-  const own = prepared?.kind === 'seed' ? prepared.ancestry?.at(-1) : undefined
+  const own = prepared?.kind === 'seed' ? prepared.ancestry.at(-1) : undefined
   const latest = backup?.recovered?.at(-1)
   if (own?.id !== claim.id || latest === undefined) return false
   return latest.id !== own.id && !own.replaces.includes(latest.id)

@@ -20,7 +20,7 @@ interface Listing {
 export function awaitedBy(facts: RecoveryFacts, forkId: string): AwaitedMembers {
   const { prepared } = facts
   // An earlier run may have moved or rewritten the data that listed them.
-  const earlier = prepared?.kind === 'seed' ? prepared.ancestry?.at(-1)?.awaited : undefined
+  const earlier = prepared?.kind === 'seed' ? prepared.ancestry.at(-1)?.awaited : undefined
   const { voters, members } = recordedVoters(facts) ?? earlier ?? configuredVoters(facts)
   return {
     voters,

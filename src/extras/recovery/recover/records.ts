@@ -41,7 +41,7 @@ export function joinRecord(
   }
 }
 
-/** The record lacks its ancestry, because only a restore finds out where its source ends. */
+/** The ancestry is empty until {@link withFork}, because only a restore finds out where its source ends. */
 export function seedRecord(
   facts: RecoveryFacts,
   { source, position, keptAccess }: SeedPlan,
@@ -79,6 +79,7 @@ export function seedRecord(
     position,
     highest: highestOf(facts, position),
     isDeliberate: facts.from !== undefined,
+    ancestry: [],
     isClaimed,
     access: keptAccess && encodeAccess(keptAccess).toString('base64'),
     formerMembers: [...new Map(others).values()],

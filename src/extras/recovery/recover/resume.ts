@@ -6,6 +6,7 @@ import { invariant } from '../../../base/errors/errors.js'
 import { pause, withDeadline } from '../../../base/time/clock.js'
 import type { DirectoryLocation } from '../../../member/data-directory/location.js'
 import {
+  forkOf,
   isUnstartedSeed,
   RecoveryFile,
   type SeedRecord,
@@ -27,7 +28,7 @@ import { look, lookAtConfigured, type OwnFacts, type Run } from './look.js'
 import { lookAtLocal } from './look-local.js'
 import { startWarnings } from './plan-losses.js'
 import { planResumption, planWithoutBackup } from './plan-resumption.js'
-import { consentTo, withFork } from './records.js'
+import { withFork } from './records.js'
 import { Register } from './register.js'
 
 const pollMs = 200
@@ -145,9 +146,10 @@ async function announce(
 ): Promise<SeedRecord | undefined> {
   const { history } = ownOffer(facts)
   invariant(history !== undefined, 'a seed has a source')
-  // 0.8.0 did not record what the operator has given up.
-  const least = seed.ancestry?.at(-1) ?? { revision: 0, givenUp: consentTo(facts, history) }
-  const record = withFork(facts, seed, history, { ...least, dateMs: environment.clock.dateMs() })
+  const record = withFork(facts, seed, history, {
+    ...forkOf(seed),
+    dateMs: environment.clock.dateMs(),
+  })
   await register.offer(facts, offerOf(facts, record, undefined, true))
   if (seed.isClaimed && facts.backup?.claim?.id !== seed.id) await register.claim(facts, record)
   if (seed.isClaimed && register.problem !== undefined) return undefined

@@ -5,7 +5,7 @@ import { CancelSource } from '../../../base/async/cancel-signal.js'
 import { pause } from '../../../base/time/clock.js'
 import { clusterWaitOf } from '../../../member/cluster-wait.js'
 import { advertisedPeerUrls } from '../../../member/configuration/index.js'
-import { isUnstartedSeed } from '../../../member/data-directory/recovery-record.js'
+import { forkOf, isUnstartedSeed } from '../../../member/data-directory/recovery-record.js'
 import type { OpenedData } from '../../../member/open/open-data.js'
 import { reportIfSlow } from '../../../member/start-waits.js'
 import type { Topics } from '../../../topics/controller/index.js'
@@ -30,11 +30,11 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
     }
     const recorded = clusterWaitOf(data).untilSuccess(async (signal) => {
       await store.cluster.recordRecovery(change, signal)
-      await store.cluster.recordAncestry(encodeAncestry(seed.ancestry ?? []), signal)
-      const fork = seed.ancestry?.at(-1)
+      await store.cluster.recordAncestry(encodeAncestry(seed.ancestry), signal)
+      const fork = forkOf(seed)
       const raise = {
-        revision: fork?.revision ?? 0,
-        committed: fork?.parent.committed?.revision ?? 0,
+        revision: fork.revision,
+        committed: fork.parent.committed?.revision ?? 0,
         access: seed.access ? Access.decode(Buffer.from(seed.access, 'base64')) : undefined,
       }
       await store.cluster.raiseRevision(raise, signal)

@@ -191,7 +191,7 @@ const dimensions = {
       highest: at(10),
       ancestry: [fork()],
     },
-    interrupted: { kind: 'seed', id: '1', isReady: false },
+    interrupted: { kind: 'seed', id: '1', isReady: false, ancestry: [fork()] },
     join: { kind: 'join', peerUrls: [urlOf('b')], isReady: true, isMoved: true },
   },
   peerUrls: { same: [urlOf('a')], moved: [urlOf('moved')] },
