@@ -393,7 +393,6 @@ describe('the project', () => {
       ...listFiles('docs', () => true),
       'README.md',
       'CHANGELOG.md',
-      'OLD-UPGRADES.md',
       'package.json',
       'package-lock.json',
       ...listFiles('.ci', () => true),
