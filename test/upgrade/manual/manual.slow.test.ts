@@ -7,6 +7,8 @@ import { flagsPage } from '../../../scripts/generate/flags-page.js'
 import { routesPage } from '../../../scripts/generate/routes-page.js'
 import { runCommand } from '../../../src/cli/command.js'
 import { Metastore, messages } from '../../../src/index.js'
+import { startMember } from '../../support/member-process.js'
+import { temporaryFolder } from '../../support/temporary-folder.js'
 import { releases } from '../releases.js'
 import { unannouncedBreaks, upgradeSteps } from './breaks.js'
 import { namesOf } from './names.js'
@@ -19,10 +21,11 @@ const read = (file) => readFileSync(join(root, file), 'utf8')
 const { version, names: recorded } = readRecording()
 
 async function servedPaths(paths) {
-  await using server = await Metastore.create()
+  await using folder = await temporaryFolder('manual')
+  await using member = await startMember({ engine: 'memory', dataDirectory: folder.path })
   const served = []
   for (const path of paths) {
-    const response = await fetch(`http://${server.endpoints[0]}${path}`)
+    const response = await fetch(`http://${member.endpoint}${path}`)
     await response.body?.cancel()
     if (response.ok) served.push(path)
   }

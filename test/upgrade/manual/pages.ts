@@ -54,6 +54,12 @@ export function* apiPageNames(page: string): Groups {
   }
 }
 
+/** The types that signatures mention, and that have no section of their own. */
+export function signatureTypes(page: string): string[] {
+  const signatures = captures(page, /^- `([^`]+)`/gm).join(' ')
+  return captures(signatures, /\b([A-Z]\w+)/g).filter((name) => !page.includes(`### ${name}\n`))
+}
+
 /** The routes of the RPCs, with their request fields. */
 export function* routesPageNames(page: string): Groups {
   for (const row of page.split('\n').filter((line) => line.startsWith('| `/'))) {

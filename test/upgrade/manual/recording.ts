@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { captures, type Names, namesOf } from './names.js'
 import { outputNames } from './output.js'
-import { apiPageNames, flagsPageNames, routesPageNames } from './pages.js'
+import { apiPageNames, flagsPageNames, routesPageNames, signatureTypes } from './pages.js'
 import { protoNames } from './protos.js'
 
 const path = join(import.meta.dirname, 'recording.txt')
@@ -38,7 +38,7 @@ export async function recordManual(version: string, checkout: string): Promise<v
     ...protoNames(checkout),
     ['path', captures(read('reference/http-api.md'), /(?<=^\| (?:`\S+`, )*)`(\/[a-z]*)`/gm)],
     ...apiPageNames(api),
-    ['export messages', captures(api, /\b([A-Z]\w+)/g).filter((name) => name in library.messages)],
+    ['export messages', signatureTypes(api).filter((name) => name in library.messages)],
   ])
   const lines = [...names].map(([group, each]) => [`${group}:`, ...each].join(' '))
   writeFileSync(path, `${[version, ...lines].join('\n')}\n`)
