@@ -13,7 +13,7 @@ const entryBytes = 200
 /**
  * Replays up to the last revision at or before a time.
  *
- * Writes have a time, and since 0.5.0 so do lease grants and changes to users and roles. Any other entry
+ * Writes have a time, and so do stamped lease grants and changes to users and roles. Any other entry
  * is applied only if a command from before the time follows it. Times in the log are not quite
  * ordered, so a later command may be in between. It ends the replay if it creates a revision.
  *

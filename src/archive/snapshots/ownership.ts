@@ -24,7 +24,7 @@ export interface SharedTarget {
  * - `uploading`: another member of this cluster may still be writing it.
  * - `failed`: an attempt of this cluster that will never finish.
  * - `foreign`: has a marker of another cluster.
- * - `unowned`: has no marker, as in a directory before 0.5.0.
+ * - `unowned`: has no marker.
  */
 export type BackupState = 'saved' | 'deleted' | 'uploading' | 'failed' | 'foreign' | 'unowned'
 

@@ -11,7 +11,7 @@ import type { PrefixSnapshot } from './prefix-snapshot.js'
 const format = currentFormat('configCache')
 const earlierFormat = currentFormat('cacheFallback')
 
-/** Format 2 adds a fourth element, which is ignored. Format 1 is written, as every release reads it. */
+/** Format 2 adds a fourth element, which is ignored. Without it, a file is in format 1. */
 type CachedEntry = readonly [key: string, value: string, modRevision: number]
 
 /** Keys and values are Latin-1 strings, which keeps any bytes intact and ASCII readable. */

@@ -9,7 +9,7 @@
 //   retreat      the one unhealthy instance that is trying the last good values
 //   verdict      how many instances may restart at once for a change, which is 0 if it has failed
 //
-// 0.8.0 does not know the record, so a rejection is copied between it and the verdict key.
+// A rejection is in both the record and the verdict key, and either one halts the rollout.
 
 import { createHash } from 'node:crypto'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
@@ -233,7 +233,7 @@ export class FleetKeys {
     const request = { compare: [isAtRevision(key, reading.writtenAt)], success }
     const response = await (lock?.txnIfHeld(calls, request, { signal }) ??
       calls.txn(request, { signal }))
-    // A verdict that is newer than the candidate may be about a change that only 0.8.0 has tried.
+    // A verdict that is newer than the candidate may be about a change that the record lacks.
     const isObsolete =
       width === undefined
         ? (verdict?.modRevision ?? 0) <= (candidate?.state.revision ?? 0)

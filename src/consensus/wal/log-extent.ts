@@ -15,7 +15,7 @@ export interface LogExtent {
 
 /**
  * `previous.index` in the headers of segments whose writer announces segment removals in the log.
- * Releases up to 0.2.0 write 0, and ignore the field.
+ * Other segments have 0.
  */
 export const announcingWriter = 1
 

@@ -10,8 +10,8 @@ import type {
 /** The members of a group, after a membership change or a snapshot. */
 export interface LoggedConfiguration extends Configuration {
   /**
-   * Index of the change or snapshot. 0 for the initial configuration, or if an earlier release did
-   * not record the index.
+   * Index of the change or snapshot. 0 for the initial configuration, or if the log does not
+   * record the index.
    */
   readonly index: number
 }

@@ -42,8 +42,7 @@ const emptyStart: LogStart = {
 
 /**
  * A frame is a list of sections, each with a group ID and a length. A removal with
- * {@link sharedGroupId} announces the oldest segment that is still needed. Releases up to 0.2.0
- * read it as the removal of a group that does not exist.
+ * {@link sharedGroupId} announces the oldest segment that is still needed.
  */
 const sectionKind = { records: 1, checkpoint: 2, replacement: 3, removal: 4 } as const
 

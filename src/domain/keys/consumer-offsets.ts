@@ -4,7 +4,7 @@ export const offsetsFolder: string = '__consumers/'
 /** The topic that offsets belong to. */
 export interface StoredTopic {
   readonly topicId: number
-  /** Partitions beyond these were added later, and start at offset 0. Absent before 0.4.0. */
+  /** Partitions beyond these were added later, and start at offset 0. Stored values may lack it. */
   readonly partitionCount?: number | undefined
 }
 
@@ -14,7 +14,7 @@ export interface StoredValue extends StoredTopic {
   /** Identifies the consumer that wrote it. */
   readonly owner: string
   readonly offsets: ByPartition<number>
-  /** By partition, an offset and the CRC-32 of the record before it. Applies only while that is the stored offset. Absent before 0.9.0. */
+  /** By partition, an offset and the CRC-32 of the record before it. Applies only while that is the stored offset. */
   readonly checksums?: ByPartition<readonly [offset: number, checksum: number]> | undefined
   /** By partition, the ID of the epoch in which the record before the offset was appended. Absent before 0.10.0. */
   readonly epochs?: ByPartition<string> | undefined

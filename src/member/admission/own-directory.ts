@@ -85,7 +85,7 @@ export class OwnDirectory {
 
   /**
    * The directories that a backup of this cluster can be named after, each with its member. The first
-   * is the bootstrap's, which every member knows. 0.4.0 used any of the others.
+   * is the bootstrap's, which every member knows. An existing timeline may be named after any of the others.
    * @throws MetastoreError `no-leader` until this member has applied the bootstrap record
    */
   backupOwners(): readonly (readonly [memberId: bigint, directoryId: bigint])[] {
@@ -164,7 +164,7 @@ export class OwnDirectory {
       const restoredHash = hasPeers ? (await store.hash(signal && { signal })).hash : 0
       return { restoredRevision: revision, restoredHash }
     }
-    // Only messages raise the term, so the member has run alone or under an earlier release.
+    // Only messages raise the term, so the member has run alone, or without recording its peers.
     if (isAdmitted(own) || term === 0) return undefined
     const recorded = directories.get(memberId)
     const directoryId = recorded ?? own.directoryId | upgradedBit

@@ -20,7 +20,7 @@ export function writeEtcdGuard({ disk, dataDirectory }: DirectoryLocation): Prom
   return replaceFile(disk.fileSystem, join(dataDirectory, etcdGuardName), Buffer.from(explanation))
 }
 
-/** Releases up to 0.5.0 wrote no guard, and an operator can delete it. */
+/** An imported directory may lack the guard, and an operator can delete it. */
 export async function etcdGuardProblem(
   { disk, dataDirectory }: DirectoryLocation,
   name: string,

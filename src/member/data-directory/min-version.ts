@@ -6,8 +6,7 @@ import { isOlder } from '../../base/version.js'
 
 /**
  * The first line is the oldest release that can open the directory. This is separate from
- * `member.json`, which is locked and so cannot be replaced by a rename. Releases before 0.2.0
- * ignore it.
+ * `member.json`, which is locked and so cannot be replaced by a rename.
  */
 const minVersionFileName = 'min-version'
 const maxBytes = 200

@@ -70,8 +70,8 @@ export function mentionsRejectedCertificate(message: string): boolean {
 }
 
 /**
- * Describes a connection that closed without an error, which is also how some servers, including
- * release 0.3.0, reject a client certificate.
+ * Describes a connection that closed without an error, which is also how some servers reject
+ * a client certificate.
  */
 export function closedReason(mayBeRejected: boolean): string {
   return mayBeRejected

@@ -6,8 +6,8 @@ import { recordedMember } from '../mvcc/index.js'
 export const ancestryRecordId = 2n ** 64n - 2n
 
 /**
- * Like the bootstrap record, the ancestry is a member row, so that earlier releases replicate it and can
- * join a recovered cluster. It is in the client URLs, which a later command can replace.
+ * Like the bootstrap record, the ancestry is a member row.
+ * It is in the client URLs, which a later command can replace.
  */
 export function ancestryCommand(ancestry: string): PublishMember {
   return PublishMember.create({ memberId: ancestryRecordId, clientUrls: [ancestry] })

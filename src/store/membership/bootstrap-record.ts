@@ -11,7 +11,7 @@ export interface BootstrapRecord {
   readonly directoryId: bigint
   /** The hash of the restored data that the cluster started from, or 0. */
   readonly restoredHash: number
-  /** Whether the cluster started without history and with `--early-compaction`. 0.5.0 ignores it. */
+  /** Whether the cluster started without history and with `--early-compaction`. */
   readonly compactsEarly?: boolean
 }
 
@@ -35,9 +35,8 @@ export const bootstrapRecordId = 0n
 const earlyCompactionFormat = 2n
 
 /**
- * The record is stored as the peer URLs of member 0, because every release keeps the first URLs that
- * are published for a member. Members of earlier releases therefore replicate it and agree on it, and
- * it needs neither a version gate nor a row format that would rule out a downgrade.
+ * The record is stored as the peer URLs of member 0, because the first URLs that are published for a
+ * member are kept. All members therefore agree on it.
  */
 export function bootstrapCommand(record: BootstrapRecord): PublishMember {
   const { memberId, directoryId, restoredHash } = record

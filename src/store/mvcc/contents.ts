@@ -59,7 +59,7 @@ export interface StateContents {
   readonly compactedRevision: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
-  /** Who owns the keys under `__metastore/`. Undefined in backups from before version 0.2.0. */
+  /** Who owns the keys under `__metastore/`. Undefined if the backup does not record it. */
   readonly prefixOwner?: PrefixOwner | undefined
   /** The ancestry row, which no backup contains, if the restored cluster keeps it. */
   readonly ancestry?: PublishMember | undefined

@@ -22,9 +22,9 @@ const metadataSpans = ['brokers/', 'topics/'].map((folder) => {
 /**
  * Decides whether the keys under `__metastore/` are user keys or topic metadata. The owner row says:
  *
- * - `users`: they are user keys, whatever they look like. Only version 0.2.0 and later write this
- *   value (flagged entries, a restore, the migration from cabc7d8), alike on all members.
- * - `topics`: the cluster has had a broker or a topic. Earlier versions do not write the row, so
+ * - `users`: they are user keys, whatever they look like. Flagged entries, a restore and a
+ *   migration write this value, alike on all members.
+ * - `topics`: the cluster has had a broker or a topic. Stored data may lack the row, so
  *   members may disagree on this value. It only keeps a proposer from setting
  *   `mayUseReservedPrefix`, and never decides the outcome of an entry.
  * - absent: the prefix is reserved if it holds broker or topic keys.
@@ -77,7 +77,7 @@ export class PrefixReservation {
 
   /**
    * For use before the first broker is proposed. Unlike {@link admit}, it also rejects user keys
-   * that an earlier version restored from a snapshot.
+   * that were restored from a snapshot without an owner row.
    * @throws Rejection `reserved-prefix-in-use`
    */
   requireReservable(): void {
@@ -154,7 +154,7 @@ export class RestoredPrefix {
   finish(stage: Stage, owner: PrefixOwner | undefined): void {
     if (owner === undefined || (owner === 'users' && !this.hasKeys)) return
     stage.set(prefixOwnerRow, Buffer.from(owner))
-    // Earlier versions would mistake the user keys for topic metadata.
+    // Members must agree on the required version, so it follows the owner.
     if (owner === 'users') stage.set(requiredVersionRow, Buffer.from(userPrefixVersion))
   }
 }

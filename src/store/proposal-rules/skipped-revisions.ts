@@ -4,7 +4,7 @@ import type { RevisionGaps } from '../mvcc/index.js'
 
 /**
  * Rejects a transaction that reads at a skipped revision, in either branch. Apply cannot do so:
- * releases before 0.9.0 know no gaps, and all members must reach the same outcome.
+ * stored logs have such transactions, and must replay with the same outcome.
  */
 export function skippedReadOf(gaps: RevisionGaps, { txn }: Command): MetastoreError | undefined {
   const isRejected = txn !== undefined && gaps.latest !== undefined && readsSkipped(gaps, txn)

@@ -50,7 +50,7 @@ const checkedRecords = new WeakMap<BackupKeys, ReadonlySet<string>>()
 
 /**
  * A writer also needs every recorded key that a timeline uses. Any other belongs to the snapshots of
- * another cluster, or was left by a restore of 0.8.0.
+ * another cluster, or was left by a restore.
  */
 export async function checkWriter(
   raw: Target,

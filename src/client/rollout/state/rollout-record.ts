@@ -117,7 +117,7 @@ export function isFirstFailureLate(record: RolloutRecord): boolean {
 /** Equal records have equal text. */
 export function encodeRecord(record: RolloutRecord): string {
   const { candidate, ...rest } = normalized(record)
-  // 0.9.0 would take these for unfinished, because their keys are not among the turns.
+  // The format lists these separately, because their keys are not among the turns.
   const ready = candidate?.attempts.filter(wasReady) ?? []
   const stored = candidate && {
     ...candidate,

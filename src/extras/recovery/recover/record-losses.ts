@@ -28,7 +28,7 @@ export function joinOffsets(
     .sort((a, b) => (b.history?.end.revision ?? 0) - (a.history?.end.revision ?? 0))
   /** Undefined if nothing is lost. */
   const keptOffset = ({ groupId, epochs, endOffset, committedOffset }: LocalReplica) => {
-    // Releases before 0.9.0 take no partitions.
+    // Without lineages, nothing shows that the cluster takes the partition.
     if (peer?.lineages === undefined) return 0
     // A cluster that has every local write has deleted the topic since.
     if (!peer.lineages.has(groupId)) return hasWrites ? undefined : 0

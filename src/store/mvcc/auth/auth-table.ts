@@ -53,7 +53,7 @@ export interface AuthContents {
   readonly revision: number
   readonly users: readonly User[]
   readonly roles: readonly Role[]
-  /** The row of `removed-users.ts`. Only backups carry it here, and those before 0.9.0 lack it. */
+  /** The row of `removed-users.ts`. Only backups carry it here, and some lack it. */
   readonly removedNames?: Buffer | undefined
 }
 
@@ -212,8 +212,8 @@ export class AuthTable {
 
   /**
    * Whether the command has a reversed range that etcd denies the user, or is a removed user's change
-   * to a lease. This is checked before the command is proposed, not by {@link admit}: earlier releases
-   * apply such commands, and every member must reach the same result from the same log.
+   * to a lease. This is checked before the command is proposed, not by {@link admit}: stored logs
+   * have such commands, and must replay with the same result.
    */
   deniesProposal(user: string, command: Partial<Command>): boolean {
     if (this.lacksUser(user)) return permissionsForCommand(command).includes('user')

@@ -258,7 +258,7 @@ export function applyRaiseRevision(
   stage.set(revisionGapsRow, gaps.encode())
   if (access !== undefined) {
     rememberRemovedUsersOf(stage, access.removedNames)
-    // A backup from before 0.9.0 has no such names.
+    // A backup may have no record of such names.
     for (const name of context.auth.overwrite(stage, access)) rememberRemovedUser(stage, name)
   }
   const response = RaiseRevisionResponse.create({ header: ResponseHeader.create({ revision }) })

@@ -171,7 +171,7 @@ export function isTombstoneRow(value: Buffer): boolean {
   return isTombstone(KeyValue.fromEncoded(value))
 }
 
-/** Rows keep the oldest format that can hold them, so that earlier releases can read them. */
+/** The format says what the rows may contain, so it rises only with the first such row. */
 export const rowFormats = { withoutInfo: 3, withInfo: 4, withGlitches: 5 } as const
 const newestFormat = currentFormat('rows')
 

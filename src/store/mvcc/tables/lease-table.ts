@@ -90,8 +90,7 @@ export class LeaseTable {
 
 /**
  * Encodes a lease row: the granted TTL, the checkpointed remaining TTL (0 for none) and the grant
- * index. Absent trailing fields are omitted, so a lease without a grant index is encoded as in
- * version 0.1.0.
+ * index. Absent trailing fields are omitted, and recorded hashes depend on that.
  */
 export function encodeLease({ ttlSeconds, remainingSeconds, grantIndex }: Lease): Buffer {
   const length = grantIndex !== undefined ? 24 : remainingSeconds !== undefined ? 16 : 8

@@ -284,7 +284,7 @@ export class Reconciler {
     await this.#inBatches(starts, ([id, start]) => this.#start(id, start))
   }
 
-  /** A restore by an earlier release keeps the lineage, but starts the terms again. */
+  /** A restore that recorded no epoch has kept the lineage, but started the terms again. */
   #restartOf(id: bigint, { topic, partition }: Assignment): Restart | undefined {
     const { metadata, memberId } = this.#options
     const epoch = metadata.lineages.get(id)?.epochs.at(-1)

@@ -33,7 +33,7 @@ export function epochsOfCopy(
   origin: string,
 ): readonly Epoch[] {
   const epochs = epochsOf(own?.lineage, origin)
-  // Terms start again after a restore by an earlier release.
+  // Terms start again after a restore that recorded no epoch.
   const isReached = ({ term }: Epoch) => term <= last.term || term > (own?.placement.term ?? 0)
   return last.term === leaderlessTerm
     ? epochs

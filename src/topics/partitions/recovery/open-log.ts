@@ -24,7 +24,7 @@ export async function openLog(
   if (!inventory.wasFound) {
     const hasLog = names.some((name) => name.endsWith('.log'))
     inventory.update({ isIncomplete: lastAside > 0 || (!hasLog && !isNew) })
-    // Otherwise a crash could leave a new log that looks like the whole of an earlier release's.
+    // Otherwise a crash could leave a new log that looks complete, because it has no inventory.
     if (!hasLog) await inventory.save()
   }
   const open = async () => {
