@@ -27,5 +27,8 @@ export const etcdApiVersion = '3.7.1'
 /** The matching etcd storage version, reported by Maintenance.Status. */
 export const etcdStorageVersion = '3.7.0'
 
+/** The oldest release that can run in one cluster with this one. */
+export const oldestPeerVersion = '0.10.0'
+
 /** This package's version. A test keeps it equal to the one in package.json. */
 export const metastoreVersion: string = '0.11.0'

@@ -131,7 +131,7 @@ export interface ListenerOptions {
 
 /** Connections to and from peers. Closing them also stops listening. */
 export interface PeerConnections
-  extends Pick<PeerNetwork, 'transport' | 'setPeers' | 'isConnected' | 'close'> {
+  extends Pick<PeerNetwork, 'transport' | 'setPeers' | 'isConnected' | 'versionOf' | 'close'> {
   /**
    * Accepts connections at one more address, and returns the bound port (0 for a Unix socket).
    * @throws MetastoreError `address-unusable`

@@ -189,7 +189,7 @@ export class Proposer {
       // A member may have been added or downgraded meanwhile.
       const rejection = versions.rejectionOf(command)
       if (rejection !== undefined) throw rejection
-      if (stamps.isEnabled) stamps.add(command, caller, reason)
+      stamps.add(command, caller, reason)
       return this.#submit<Response>(command, options)
     })
     return abortable(proposed, signal, writeCanceledError)

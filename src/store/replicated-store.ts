@@ -2,7 +2,6 @@ import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { asProgram } from '../base/caller.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/runtime/realm.js'
-import { isOlder } from '../base/version.js'
 import type { ForceOutcome, RaftStatus } from '../consensus/driver/index.js'
 import {
   type AlarmRequest,
@@ -477,12 +476,6 @@ export class ReplicatedStore implements Store {
   /** The metastore version that a member last published, if any. */
   versionOf(memberId: bigint): string | undefined {
     return recordedMember(this.#parts.engine, memberId)?.version || undefined
-  }
-
-  /** Whether no member has published a release older than `version`. */
-  allMembersRun(version: string): boolean {
-    const members = this.#parts.members.list()
-    return members.every(({ id }) => !isOlder(this.versionOf(id) ?? version, version))
   }
 
   /** Hashes for a backup to record. */

@@ -28,7 +28,7 @@ export interface StampsParts {
   readonly logger: Logger
 }
 
-/** Adds the time, author, address and reason to commands, once every member can record them. */
+/** Adds the time, author, address and reason to commands. */
 export class Stamps {
   readonly #parts: StampsParts
   readonly #glitches: GlitchDetector
@@ -46,16 +46,9 @@ export class Stamps {
     return this.#isRecording
   }
 
-  get isEnabled(): boolean {
-    return this.isRecording || this.#parts.versions.allSupport(historyVersion)
-  }
-
-  /** The first stamp prevents a downgrade to versions before 0.3.0, even if its command is denied. */
   appliesTo(command: Command): boolean {
     const { revision, isDated } = specOf(command)
-    if (revision === undefined) return isDated === true && this.isRecording
-    if (!this.isEnabled) return false
-    return this.isRecording || this.#parts.state.keyValues.auth.wouldAdmit(command)
+    return revision !== undefined || (isDated === true && this.isRecording)
   }
 
   /** Returns undefined if {@link add} can be called right away. */
@@ -89,7 +82,7 @@ export class Stamps {
     }
   }
 
-  /** Call only if {@link isEnabled}. */
+  /** Call only if {@link appliesTo}. */
   add(command: Command, caller: Caller, reason = caller.reason): void {
     const { user, certificateName, address } = caller
     const author = user ?? certificateName
@@ -107,21 +100,18 @@ export class Stamps {
       reason: reason ?? '',
     })
     if (this.#isRecording && glitch === undefined) return
-    // The first stamps raise the state's required version, which stops an older member.
+    // The first stamps raise the state's required version, which starts the recording.
     makeRequire(command, glitch === undefined ? historyVersion : clockGlitchVersion)
   }
 
-  /** While a member is too old to apply it, a glitch is only known in memory. */
   #glitchToReport(now: TimeReading): ClockGlitch | undefined {
-    const { versions, logger } = this.#parts
+    const { logger } = this.#parts
     const glitch = this.#glitches.onWrite(now)
     if (glitch !== undefined && !this.#hasGlitch) {
       const { firstRevision } = glitch
       logger.warn('the clock was set; recorded times are uncertain', { firstRevision })
     }
     this.#hasGlitch = glitch !== undefined
-    if (glitch === undefined) return undefined
-    const version = clockGlitchVersion
-    return versions.isRequired(version) || versions.allSupport(version) ? glitch : undefined
+    return glitch
   }
 }

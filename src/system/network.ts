@@ -47,6 +47,7 @@ function openPeers(options: PeerNetworkOptions, listener: ListenerOptions): Peer
   return {
     transport: (groupId) => network.transport(groupId),
     setPeers: (peers) => network.setPeers(peers),
+    versionOf: (id) => network.versionOf(id),
     isConnected: (id) => network.isConnected(id),
     async listen(url) {
       const { port } = await bindUrl(host, url, listener)

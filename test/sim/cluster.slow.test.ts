@@ -69,7 +69,6 @@ test('members agree on revision info and rollbacks across an upgrade, although a
   const scenario = {
     usesHistory: true,
     mixedVersions: true,
-    upgradesToHistory: true,
     changesMembers: false,
     faults: ['crash'] as const,
     faultIntervalMs: 1500,

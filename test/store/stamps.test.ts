@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { anonymous } from '../../src/base/caller.js'
-import { KeyValueState, thisRelease } from '../../src/store/mvcc/index.js'
+import { KeyValueState } from '../../src/store/mvcc/index.js'
 import { listeningLogger } from '../support/listening-logger.js'
 import { openMemberStore } from '../support/member-store.js'
 import { bytes } from '../support/requests.js'
@@ -21,24 +21,10 @@ function publish(cluster: StoreCluster, store: Store): Promise<void> {
   return cluster.wait(store.publish({ id, name: `m${id}`, peerUrls: [], clientUrls: [] }))
 }
 
-test('recording starts once every member is known to support it', async () => {
+test('recording starts before the members have published their versions', async () => {
   await using cluster = await StoreCluster.start()
   const store = await cluster.leader()
-  const times: (number | undefined)[] = []
-  for (const id of cluster.others(store)) {
-    times.push((await cluster.wait(putInfo(store)))?.timeMs)
-    await publish(cluster, cluster.store(id))
-  }
-  expect(times).toEqual([0, 0])
-  expect((await cluster.wait(putInfo(store)))?.timeMs).toBeGreaterThan(epochMs)
-})
-
-test('an older member keeps recording off, and keeps applying writes', async () => {
-  const older = { ...thisRelease, version: '0.2.1' }
-  await using cluster = await StoreCluster.start((id) => (id === 3n ? { release: older } : {}))
-  for (const store of cluster.all()) await publish(cluster, store)
-  for (const store of cluster.all()) expect((await cluster.wait(putInfo(store)))?.timeMs).toBe(0)
-  expect(cluster.fatal).toEqual([])
+  expect((await cluster.wait(putInfo(store)))?.timeMs).toBeGreaterThanOrEqual(epochMs)
 })
 
 test('a leader whose clock is a year ahead records the time of its peers, in write order', async () => {

@@ -6,8 +6,6 @@ export interface Release {
   /** The first seven digits of the commit hash. It names the release's fixtures. */
   readonly commit: string
   readonly version: string
-  /** Whether members of this release can be in one cluster with members of the current build. */
-  readonly rollingUpgrade: boolean
 }
 
 const path = join(import.meta.dirname, 'releases.json')

@@ -40,7 +40,7 @@ export type NodeMessage =
    */
   | (NodeMessageBase & {
       readonly type: 'read-index-request'
-      /** The sender's term, or 0 from a release before 0.5.0. */
+      /** The sender's term. */
       readonly term: number
       readonly run: number
       readonly requestId: number

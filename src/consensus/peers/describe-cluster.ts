@@ -10,6 +10,7 @@ import { DescribeError } from './describe-error.js'
 import { PeerService } from './generated/services.js'
 import { dialOptions } from './options.js'
 import { parsePeerUrl } from './peer-network.js'
+import { peerTooOld } from './version-floor.js'
 
 const maxReceiveBytes = 1024 * 1024
 
@@ -141,7 +142,10 @@ export class ClusterDescriber {
             return
           }
           try {
-            resolve(PeerCluster.decode(response))
+            const cluster = PeerCluster.decode(response)
+            // Every supported release that lists members also describes its history.
+            if (cluster.members.length > 0 && cluster.history === undefined) fail(peerTooOld)
+            else resolve(cluster)
             finish()
           } catch (error) {
             fail(`malformed response: ${messageOf(error)}`)

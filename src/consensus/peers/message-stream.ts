@@ -18,7 +18,7 @@ export interface MessageStreamOptions {
   readonly windowBytes: number
   readonly defer: (callback: () => void) => void
   /** Called when the peer accepts the stream. Nothing is sent until {@link MessageStream.start}. */
-  readonly onAccepted: (protocolVersion: number) => void
+  readonly onAccepted: (acknowledgement: PeerAcknowledgement) => void
   /** Called with the size of each batch sent. */
   readonly onSent: (bytes: number) => void
   readonly onEnd: (status: CallStatus) => void
@@ -104,7 +104,7 @@ export class MessageStream implements ClientCallListener {
     this.#acknowledgedBytes = acknowledgement.receivedBytes
     if (!this.#accepted) {
       this.#accepted = true
-      this.#options.onAccepted(acknowledgement.protocolVersion)
+      this.#options.onAccepted(acknowledgement)
     }
     this.#write()
   }

@@ -112,6 +112,11 @@ export class PeerNetwork {
     return this.#peers.get(id)?.isConnected ?? false
   }
 
+  /** The metastore version that a connected member has acknowledged with. 0.10.0 sends none. */
+  versionOf(id: MemberId): string | undefined {
+    return this.#peers.get(id)?.version
+  }
+
   /** Closes all transports and connections, but not the host. Idempotent. */
   async close(): Promise<void> {
     this.#closed = true

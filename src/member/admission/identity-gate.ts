@@ -5,6 +5,7 @@ import { toHexId } from '../../base/ids.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import type { PeerMessage } from '../../consensus/driver/index.js'
+import { isSupportedPeer, peerTooOld } from '../../consensus/peers/index.js'
 import { hintFor } from '../../domain/problems/kinds.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
 import type { Gate } from './gated-transport.js'
@@ -41,6 +42,8 @@ export interface IdentityGateOptions extends Candidate, OwnDirectoryOptions {
   readonly timeoutMs: number
   readonly memberIds: () => readonly bigint[]
   readonly isConnected: (peer: bigint) => boolean
+  /** The metastore version of the peer's running process, or undefined if it reports none. */
+  readonly versionOf: (peer: bigint, signal: CancelSignal) => Promise<string | undefined>
   readonly ask: (
     peer: bigint,
     own: Introduction,
@@ -137,11 +140,9 @@ export class IdentityGate implements Gate {
   /** Whether to deliver what `from` has sent from the given directory to a Raft group. */
   accepts(from: bigint, directoryId: bigint): boolean {
     if (this.#trusted.get(from) === directoryId) return true
-    const predatesIdentities = directoryId === 0n && this.directory.isAdmitted
-    if (predatesIdentities) this.#open(from, 0n)
-    else this.#trusted.delete(from)
+    this.#trusted.delete(from)
     this.#met.add(from)
-    return this.isOpenTo(from)
+    return false
   }
 
   /** Closes the gate for good: to a peer with writes that the majority has lost, which is told so, or to all. */
@@ -155,9 +156,10 @@ export class IdentityGate implements Gate {
     }
   }
 
-  /** @throws MetastoreError `no-leader` until {@link start} */
+  /** @throws MetastoreError `no-leader` until {@link start}; `member-mismatch` if the peer is too old */
   async respond(from: bigint, peer: Introduction): Promise<Introduction> {
     this.#met.add(from)
+    await this.#requireSupported(from)
     await this.#hear(from, peer)
     const own = await this.#introductionFor(from)
     this.#conclude(from, own, peer)
@@ -222,24 +224,35 @@ export class IdentityGate implements Gate {
 
   /** Repeats the introduction if it has become outdated meanwhile. */
   async #exchange(id: bigint): Promise<void> {
+    await this.#requireSupported(id)
     await this.directory.update(() => undefined)
     for (let told = -1; told !== this.directory.changeCount; ) {
       told = this.directory.changeCount
       const own = await this.#introductionFor(id)
-      const { introduction, takenPart } = await this.#ask(id, own)
-      const peer = introduction ?? Introduction.create({ youTookPart: takenPart })
+      const { introduction: peer } = await this.#inTime((signal) =>
+        this.#options.ask(id, own, signal),
+      )
+      if (peer === undefined) throw new MetastoreError('malformed-message')
       // The peer may already be sending messages.
       this.#conclude(id, own, peer)
       await this.#hear(id, peer)
     }
   }
 
-  #ask(peer: bigint, own: Introduction): Promise<TakenPartResponse> {
-    const { clock, timeoutMs, ask } = this.#options
+  /** Precedes each introduction, so that an old peer never opens its own gate either. */
+  async #requireSupported(id: bigint): Promise<void> {
+    const peerVersion = await this.#inTime((signal) => this.#options.versionOf(id, signal))
+    if (isSupportedPeer(peerVersion)) return
+    this.#trusted.delete(id)
+    this.#pending.delete(id)
+    this.#warnings.warn(`rejected a peer: ${peerTooOld}`, { peerId: toHexId(id), peerVersion })
+    throw new MetastoreError('member-mismatch', peerTooOld)
+  }
+
+  #inTime<T>(request: (signal: CancelSignal) => Promise<T>): Promise<T> {
+    const { clock, timeoutMs } = this.#options
     const timeoutError = () => new MetastoreError('no-leader')
-    return withDeadline({ clock, timeoutMs, signal: this.#closing, timeoutError }, (signal) =>
-      ask(peer, own, signal),
-    )
+    return withDeadline({ clock, timeoutMs, signal: this.#closing, timeoutError }, request)
   }
 
   async #introductionFor(peer: bigint): Promise<Introduction> {

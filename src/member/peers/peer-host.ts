@@ -80,6 +80,8 @@ export class PeerHost {
       timeoutMs: peerTimeouts(configuration.electionTimeoutMs).requestTimeoutMs,
       memberIds: () => this.members.map(({ id }) => id),
       isConnected: (id) => this.isConnected(id),
+      versionOf: async (id, signal) =>
+        this.#network.versionOf(id) ?? (await this.requests.statusOf(id, signal)).version,
       ask: (...given) => this.requests.introduce(...given),
       onReplaced: (peer) => rejections.onReplaced(peer),
       onWritesLost: () => this.onWritesLost?.(),
@@ -112,13 +114,7 @@ export class PeerHost {
       describeCluster: (request) => this.#describe(request),
     })
     const transport = this.#network.transport(processGroupId)
-    this.requests = new PeerRequests({
-      transport,
-      identityGate,
-      hasData,
-      clock,
-      dateMs: clock.dateMs,
-    })
+    this.requests = new PeerRequests({ transport, identityGate, dateMs: clock.dateMs })
   }
 
   /** @throws MetastoreError `address-unusable` */
@@ -347,7 +343,7 @@ class KnownMembers {
     const isListed = members.some((each) => each.name === replaces && each.replaces === undefined)
     if (mayBeRemoved && !isListed)
       return this.#options.extras.readmit(this.#options, store, request)
-    // The leader checks too, but it may be an earlier release or have other TLS settings.
+    // The leader checks too, but it may have other TLS settings.
     if (hasOpenPeerPort(this.#options.configuration))
       await store.checkAnonymousReplacement(replaces, peerUrls)
     return (await store.cluster.replaceMember(replaces, peerUrls, silentMs, membershipId)).member

@@ -3,9 +3,8 @@ import { AlarmType, CommandHeader } from '../../wire/index.js'
 import { type KeyValueState, quotaBypassVersion, Rejection } from '../mvcc/index.js'
 
 /**
- * Proposes a write that must succeed under the NOSPACE alarm. Bypassing the quota prevents a
- * downgrade to versions before 0.2.1, so the flag is set only after the alarm has rejected the plain
- * command. While a member runs an older version, that rejection stands.
+ * Proposes a write that must succeed under the NOSPACE alarm. The flag is set only after the alarm
+ * has rejected the plain command, so such writes still raise the alarm and respect a full disk.
  */
 export async function withQuotaBypass<Response>(
   alarms: Pick<KeyValueState['alarms'], 'has'>,
@@ -23,8 +22,6 @@ export async function withQuotaBypass<Response>(
       bypassesQuota: true,
       requiredVersion: quotaBypassVersion,
     })
-    return propose(flagged).catch((failure: unknown) => {
-      throw hasCode(failure, 'not-capable') ? error : failure
-    })
+    return propose(flagged)
   }
 }

@@ -8,7 +8,7 @@ import { WriteStall } from '../../consensus/wal/write-stall.js'
 import { heartbeatGroupId } from './presence.js'
 import { encodeRemoval } from './records/record-batch.js'
 
-/** A request to the heartbeat group. Earlier releases reject it, which is harmless. */
+/** A request to the heartbeat group. */
 const lowSpaceNotice = Buffer.from('low-space')
 const noticeIntervalMs = 500
 const noticeValidMs = 3 * noticeIntervalMs

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { ClusterDescriber, DescribeError } from '../../../src/consensus/peers/index.js'
+import { ClusterDescriber } from '../../../src/consensus/peers/index.js'
 import { FakeClock } from '../../support/fake-clock.js'
 import { TestPeer } from './test-peer.js'
 
@@ -21,9 +21,4 @@ test.each([
   describer.close()
   await peer.close()
   expect(error).toMatchObject({ code: 'no-leader', failure: { kind } })
-})
-
-test('a peer that sends no error code is understood by its text', () => {
-  const status = { code: 9, message: 'member c is still running and cannot be replaced' }
-  expect(new DescribeError('http://a:2380', status).failure.kind).toBe('member-runs')
 })

@@ -40,7 +40,7 @@ afterEach(async () => {
 async function startSilentPeer(received: PeerMessage[]): Promise<number> {
   const host = makeHost('own', [
     stream(PeerService.exchange, async (batches, sink) => {
-      sink.send({ receivedBytes: 0, protocolVersion: 1 })
+      sink.send({ receivedBytes: 0, protocolVersion: 2 })
       for await (const { groups } of batches) {
         for (const wire of groups.flatMap(({ messages }) => messages)) {
           const message = fromWire(wire, 1n, 2n)

@@ -96,11 +96,9 @@ test.each([
 
 const restored = { restoredRevision: 5, restoredHash: 1 }
 const otherBackup = { restoredRevision: 6 }
-const oldRelease = { directoryId: 0n }
 const running = { 1: 10 }
 
 test.each([
-  ['running, an old release', running, {}, {}, oldRelease, 'same'],
   ['running, an empty peer', running, {}, {}, {}, 'pending'],
   ['running, a partial match', { 1: 10, 3: 30 }, {}, { 1: 10, 3: 31 }, {}, 'foreign'],
   ['upgraded, a restored peer', running, upgraded, running, restored, 'same'],
@@ -126,8 +124,6 @@ test.each([
   ['a second directory', registered({ 2: 21 }), introduction({}), undefined],
   ['a foreign peer', {}, introduction({ 2: 20 }), undefined],
   ['another backup', restored, introduction({}, otherBackup), undefined],
-  ['an old release', {}, introduction({}, oldRelease), upgraded],
-  ['an old release, again', upgraded, introduction({}, oldRelease), undefined],
 ])('what a running member stores about %s', (_, own, peer, stored) => {
   expect(learnFrom(standing(running, own), 2n, peer, false)).toEqual(stored)
 })
@@ -136,13 +132,8 @@ test('the new directory of a peer that has run is not stored', () => {
   expect(learnFrom(standing(running), 2n, introduction({}), true)).toBeUndefined()
 })
 
-test('meeting an old release does not mark an empty directory as upgraded', () => {
-  expect(learnFrom(standing({}), 2n, introduction({}, oldRelease), false)).toBeUndefined()
-})
-
 test.each([
   [{ yourDirectoryId: 10n }, true],
-  [oldRelease, true],
   [{}, false],
 ])('a peer with %o supports the directory: %s', (peer, expected) => {
   expect(supports(standing({}), introduction({}, peer))).toBe(expected)
@@ -181,9 +172,7 @@ test.each([
     admittedWith({ ...both, 3: 30 }, restored),
   ],
   ['two backups', {}, needsData, [restored, otherBackup], admittedWith(both, restored)],
-  ['an old release', {}, needsData, [{}, oldRelease], admittedWith(both, upgraded)],
   ['an added member', {}, added, [{}, {}], undefined],
-  ['a member added to an old release', {}, added, [oldRelease], admittedWith(running, upgraded)],
 ])('a bootstrap with %s', (_, own, candidate, peers, expected) => {
   const supporters = peers.map((peer) => introduction({}, peer))
   expect(admittance(own, candidate, supporters)).toEqual(expected)

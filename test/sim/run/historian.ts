@@ -44,9 +44,7 @@ export class Historian {
       if (serving === undefined) throw new Violation(`${name} exited after healing`)
       return { name, store: serving.store }
     })
-    // Nothing needs to be recorded until the last member has been upgraded.
-    const writers = members.some((member) => member.predatesHistory) ? [] : stores
-    for (const { name, store } of writers) {
+    for (const { name, store } of stores) {
       const [key, reason, calledMs] = [Buffer.from('last'), `audit-${name}`, clock.nowMs()]
       await store.put({ key, value: taggedValue(reason, 0) }, { reason })
       const [info] = (await store.history.info({ keys: [key] })).infos
@@ -64,7 +62,7 @@ export class Historian {
     }
     this.#checker.checkOrder()
     if (this.#world.scenario.wrongClock?.correctedAtMs === undefined) return
-    for (const { name, store } of writers) await this.#resolveTimes(name, store)
+    for (const { name, store } of stores) await this.#resolveTimes(name, store)
   }
 
   /** Any time of the run may be rejected, except the present. */

@@ -18,7 +18,6 @@ import type { LogLine } from '../world/recording-logger.js'
 import { clusterToken, flagsOf, type Scenario } from './scenario.js'
 
 const restartDelayMs = 300
-const releaseBeforeHistory: Release = { ...oldRelease, version: '0.2.1' }
 
 export interface MemberContext extends World {
   readonly scenario: Scenario
@@ -71,8 +70,6 @@ export class SimulatedMember {
   /** Flags in addition to the scenario's. */
   flags: readonly string[] = []
   backupsSaved = 0
-  /** Whether the latest process runs a release without revision info. */
-  predatesHistory = false
   readonly #world: MemberContext
   /** The position among the initial members, or -1 for an added member. */
   readonly #position: number
@@ -128,7 +125,6 @@ export class SimulatedMember {
       ...(isInitial ? this.flags : ['--initial-cluster-state=existing']),
     ]
     note(`${this.name} starts`)
-    this.predatesHistory = this.#release() === releaseBeforeHistory
     if ((this.#release() ?? newRelease) === newRelease) network.withoutEarlyCommit.delete(this.name)
     else network.withoutEarlyCommit.add(this.name)
     const sign = this.#position % 2 === 0 ? -1 : 1
@@ -204,10 +200,9 @@ export class SimulatedMember {
 
   /** The nth initial member is upgraded at its nth restart. */
   #release(): Release | undefined {
-    const { mixedVersions, upgradesToHistory } = this.#world.scenario
-    if (!mixedVersions) return undefined
+    if (!this.#world.scenario.mixedVersions) return undefined
     if (!this.isRolledBack && this.machine.lives > this.#position) return newRelease
-    return upgradesToHistory ? releaseBeforeHistory : oldRelease
+    return oldRelease
   }
 
   /**

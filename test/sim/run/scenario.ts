@@ -118,8 +118,6 @@ export interface Scenario {
   readonly disturbsBootstrap: boolean
   /** Whether a client reads revision info and makes rollbacks during the faults. */
   readonly usesHistory: boolean
-  /** With mixed versions, whether the older release is one without revision info. */
-  readonly upgradesToHistory: boolean
   /**
    * An initial member whose wall clock jumps and stays wrong. Ignored unless the cluster keeps three
    * or more members, because the others could not outvote it.
@@ -249,7 +247,6 @@ export function drawScenario(seed: number, memberCount: number | undefined): Sce
     waitForLeaderMs: random.below(4) === 0 ? 5000 : 1,
     disturbsBootstrap: random.below(8) === 0,
     usesHistory: seededRandom(seed ^ 0x4157).below(2) === 0,
-    upgradesToHistory: seededRandom(seed ^ 0x0307).below(2) === 0,
     wrongClock: drawWrongClock(seed, count),
   }
 }

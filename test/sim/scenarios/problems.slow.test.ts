@@ -55,12 +55,12 @@ test('an idle cluster notices a wrong clock and another release', async () => {
   offsetMs = 90_000
   expect((await findingsOf(cluster)).map(({ detail }) => detail)).toEqual([
     expect.stringMatching(/^member c's clock is 1 min 30 s ahead of [ab]'s$/),
-    'a runs 0.8.3, b runs 0.8.3, c runs 0.9.0',
+    'a runs 8.0.3, b runs 8.0.3, c runs 9.0.0',
   ])
   offsetMs = 800
   cluster.kill('b')
   expect(await kindsOf(cluster)).not.toContain('clock-skew')
-  expect((await findingsOf(cluster)).at(-1).detail).toContain('b runs 0.8.3')
+  expect((await findingsOf(cluster)).at(-1).detail).toContain('b runs 8.0.3')
 })
 
 test('a disk is reported before it rejects data, and until it has space again', async () => {

@@ -1,4 +1,5 @@
 import { invariant } from '../../../src/base/errors/errors.js'
+import { metastoreVersion } from '../../../src/base/version.js'
 import { ExitDetector } from '../../../src/consensus/peers/exit-detector.js'
 import type { PeerNetworkOptions, PeerUrls } from '../../../src/consensus/peers/index.js'
 import type { PeerConnections } from '../../../src/member/environment.js'
@@ -66,6 +67,10 @@ export class SimulatedPeers implements PeerConnections, NetworkHost {
       // A member that is disconnected tries to reconnect.
       if (!peers.has(other.id) && before.has(other.id)) other.connect(this)
     }
+  }
+
+  versionOf(): string {
+    return metastoreVersion
   }
 
   isConnected(id: bigint): boolean {

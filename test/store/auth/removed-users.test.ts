@@ -1,13 +1,11 @@
 import { expect, test } from 'vitest'
 import { rememberRemovedUser } from '../../../src/store/mvcc/auth/removed-users.js'
-import { thisRelease, wasUserRemoved } from '../../../src/store/mvcc/index.js'
+import { wasUserRemoved } from '../../../src/store/mvcc/index.js'
 import { rejection } from '../../support/requests.js'
 import { StoreCluster } from '../store-cluster.js'
 
-async function removeUsers(lastVersion: string) {
-  await using cluster = await StoreCluster.start((id) =>
-    id === 3n ? { release: { ...thisRelease, version: lastVersion } } : {},
-  )
+test('all members remember a name', async () => {
+  await using cluster = await StoreCluster.start()
   await cluster.leader()
   for (const [id, store] of cluster.stores) {
     await cluster.wait(store.publish({ id, name: `m${id}`, peerUrls: [], clientUrls: [] }))
@@ -20,18 +18,10 @@ async function removeUsers(lastVersion: string) {
   expect(await rejection(change({ userDelete: { name: 'never' } }))).toBe('user-not-found')
   await cluster.settled()
   const names = ['ann', 'Ann', 'root', 'kept', 'never']
-  return {
-    removed: cluster
-      .all()
-      .map(({ auth }) => names.filter((name) => auth.checkUserName(name).wasRemoved)),
-    hash: (await cluster.wait(cluster.store(1n).hash())).hash,
-  }
-}
-
-test('all members remember a name, or none while one is older, and the hash is the same', async () => {
-  const [upgraded, mixed] = [await removeUsers(thisRelease.version), await removeUsers('0.7.0')]
-  expect(upgraded).toEqual({ removed: [['ann'], ['ann'], ['ann']], hash: expect.any(Number) })
-  expect(mixed).toEqual({ removed: [[], [], []], hash: upgraded.hash })
+  const removed = cluster
+    .all()
+    .map(({ auth }) => names.filter((name) => auth.checkUserName(name).wasRemoved))
+  expect(removed).toEqual([['ann'], ['ann'], ['ann']])
 })
 
 test('the 1000 most recently removed names are kept', () => {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { budgetOf, needsCompaction } from '../../../src/store/maintenance/data-limit.js'
-import { firstVersion, thisRelease } from '../../../src/store/mvcc/index.js'
 import { AlarmAction, AlarmType } from '../../../src/wire/index.js'
 import { StoreCluster } from '../store-cluster.js'
 
@@ -10,12 +9,12 @@ const alarm = { memberId: 2n, alarm: AlarmType.NOSPACE }
 const value = Buffer.alloc(10_000)
 const key = Buffer.from('k')
 
-/** Member 2 is a follower with a budget of 100 KB. Member 3 runs the first release. */
+/** Member 2 is a follower with a budget of 100 KB. Member 3 has no budget. */
 async function start() {
   const limits = { availableBytes: 800_000, heapBytes: 4096 * mebibyte, rowCacheBytes: 0 }
   const warnings: string[] = []
   const cluster = await StoreCluster.start((id) => {
-    if (id === 3n) return { release: { ...thisRelease, version: firstVersion } }
+    if (id === 3n) return {}
     const own = () => ({ ...limits, ...(id === 1n && { availableBytes: 1024 * mebibyte }) })
     return { memory: { limits: own, onWarning: (warning) => warnings.push(warning) } }
   })

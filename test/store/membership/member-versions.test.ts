@@ -34,12 +34,12 @@ describe('a newer command type', () => {
     await expect(cluster.wait(store.txn(txn))).rejects.toMatchObject({
       code: 'not-capable',
       message:
-        'etcdserver: not capable: metastore 0.9.0 is required on every member, ' +
+        'etcdserver: not capable: metastore 9.0.0 is required on every member, ' +
         'but member 0000000000000002 has not published its version yet',
     })
     await publish(cluster, cluster.store(2n))
     await expect(cluster.wait(store.txn(txn))).rejects.toThrow(
-      'but member m3 (0000000000000003) runs 0.8.3',
+      'but member m3 (0000000000000003) runs 8.0.3',
     )
     expect(await cluster.wait(store.range({ key }))).toMatchObject({ count: 0 })
     await cluster.wait(store.put({ key }))
@@ -109,7 +109,7 @@ describe('a restarted member', () => {
     store = await open(oldRelease)
     await store.publish(self)
     expect(store.clusterVersion()).toBe('3.8.0')
-    await expect(store.txn(txn)).rejects.toThrow('member one (0000000000000007) runs 0.8.3')
+    await expect(store.txn(txn)).rejects.toThrow('member one (0000000000000007) runs 8.0.3')
     await store.close()
     expect(fatal).toEqual([])
   })
@@ -129,7 +129,7 @@ describe('a restarted member', () => {
     expect(await stopped).toMatchObject({
       code: 'program-too-old',
       message: expect.stringMatching(
-        /^applying entries 1 to \d+ failed: entry 5 needs metastore 0\.9\.0 or later, and this is 0\.8\.3$/,
+        /^applying entries 1 to \d+ failed: entry 5 needs metastore 9\.0\.0 or later, and this is 8\.0\.3$/,
       ),
     })
     await store.close()
@@ -142,17 +142,12 @@ describe('a restarted member', () => {
   })
 })
 
-describe('a user key under __metastore/', () => {
-  test('is rejected while a member runs 0.1.1, and other writes still succeed', async () => {
-    await using cluster = await startMixed({ ...thisRelease, version: '0.1.1' }, thisRelease)
-    for (const store of cluster.all()) await publish(cluster, store)
-    await cluster.settled()
-    const store = cluster.store(1n)
-    await expect(cluster.wait(store.put({ key: Buffer.from('__metastore/a') }))).rejects.toThrow(
-      'metastore 0.2.0 is required on every member, but member m3 (0000000000000003) runs 0.1.1',
-    )
-    await cluster.wait(store.put({ key }))
-    const everything = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
-    expect(await cluster.wait(store.deleteRange(everything))).toMatchObject({ deleted: 1 })
-  })
+test('a version below the floor, which only a stopped member can have, holds back nothing', async () => {
+  await using cluster = await startMixed({ ...thisRelease, version: '0.1.1' }, thisRelease)
+  for (const store of cluster.all()) await publish(cluster, store)
+  await cluster.settled()
+  await cluster.store(3n).close()
+  const leader = await cluster.leader([1n, 2n])
+  const put = leader.put({ key: Buffer.from('__metastore/a') })
+  expect((await cluster.wait(put)).header?.revision).toBe(2)
 })

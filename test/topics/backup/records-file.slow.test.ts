@@ -232,9 +232,9 @@ test('a topic that is deleted during the save is reported and restored empty', a
 test('a failed save names the partition and keeps the previous backup', async () => {
   await using folder = await backupFolder()
   const saving = saveWith(folder.file, (page) => {
-    if (page === 1) throw new MetastoreError('unimplemented')
+    if (page === 1) throw new MetastoreError('no-leader')
   })
-  await expect(saving).rejects.toThrow('partition 0 of topic orders: a member runs a release that')
+  await expect(saving).rejects.toThrow('partition 0 of topic orders: etcdserver: no leader')
   expect(await readdir(folder.path)).toEqual(['backup.db', 'backup.db.records'])
   expect(await readFile(`${folder.file}.records`)).toEqual(records)
 })

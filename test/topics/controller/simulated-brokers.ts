@@ -198,6 +198,7 @@ export class SimulatedBrokers {
       transport: (groupId) => this.#transport(groupId, id, process),
       isConnected: (other) =>
         this.#processes.has(other) && !this.#isolated.has(id) && !this.#isolated.has(other),
+      versionOf: () => undefined,
       setPeers: () => {},
       listen: async (url) => ('port' in url ? url.port : 0),
       close: async () => {},

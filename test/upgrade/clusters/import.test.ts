@@ -4,9 +4,9 @@ import { KeyChange } from '../../../src/wire/index.js'
 import { bytes } from '../../support/requests.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
-import { testedReleases } from './tested-releases.js'
+import { canShareCluster, testedReleases } from './tested-releases.js'
 
-test.each(testedReleases.filter(({ rollingUpgrade }) => rollingUpgrade))(
+test.each(testedReleases.filter(canShareCluster))(
   'a leader and a follower of $version ($commit) apply an import of 20,000 changes',
   async ({ commit }) => {
     await using folder = await temporaryFolder('import')

@@ -54,8 +54,7 @@ test.for(['upgrade', 'append the key'])(
     const member = upgraded ?? locked
     await write(member.endpoint, 'after')
     await member.process.stop()
-    for (const program of [old, entryPoint])
-      expect(await run(program, 'export', 'key', `--from=${directory}`, key)).toContain('after')
+    expect(await run(entryPoint, 'export', 'key', `--from=${directory}`, key)).toContain('after')
     await run(entryPoint, 'snapshot', 'list', directory, '--verify', key)
   },
 )

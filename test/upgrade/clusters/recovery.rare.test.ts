@@ -2,7 +2,6 @@
 import { test } from 'vitest'
 import { names } from '../../cluster/bystanders/operator.js'
 import { Incident, incidentTimeoutMs as timeout } from '../../cluster/recover/incident.js'
-import { entryPoint } from '../../support/member-process.js'
 import { releasedBuild } from './mixed-cluster.js'
 
 const old = (await releasedBuild('2896b61')).entryPoint
@@ -30,19 +29,5 @@ test('finishes a recovery that 0.8.0 prepared with --to', { timeout }, async () 
   for (const name of ['b', 'c']) await incident.prepare(name)
 
   await Promise.all(names.map((name) => incident.operator.startMember(name)))
-  await incident.expectRecovered()
-})
-
-test('joins a seed that runs 0.8.0', { timeout }, async () => {
-  const incident = await Incident.start({}, old)
-  const [seed, withData, withoutData] = await crash(incident)
-  incident.operator.folders.wipe(withoutData)
-  await incident.recover(seed)
-
-  incident.program = entryPoint
-  for (const name of [withData, withoutData]) await incident.recover(name)
-  // `status --check` fails while the releases differ.
-  await incident.operator.member(seed).stop()
-  await incident.operator.startMember(seed)
   await incident.expectRecovered()
 })

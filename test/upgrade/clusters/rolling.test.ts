@@ -1,7 +1,5 @@
-import { cp, readdir, rename, rm } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { isOlder } from '../../../src/base/version.js'
-import { historyVersion } from '../../../src/store/mvcc/release.js'
 import { HistoryService, KvService } from '../../../src/wire/generated/services.js'
 import { PutRequest, type RevisionInfo, RevisionKind } from '../../../src/wire/index.js'
 import type { MemberSpec } from '../../support/cluster-processes.js'
@@ -10,15 +8,15 @@ import { bytes } from '../../support/requests.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { Load } from './load.js'
 import { type Build, currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
-import { testedReleases } from './tested-releases.js'
+import { canShareCluster, testedReleases } from './tested-releases.js'
 
 /** Enough for a member that restarts at once to catch up from the log. */
 const catchUpEntries = 400
 const flags = ['--snapshot-catchup-entries', `${catchUpEntries}`, '--bcrypt-cost', '4']
 
-test.each(testedReleases.filter(({ rollingUpgrade }) => rollingUpgrade))(
+test.each(testedReleases.filter(canShareCluster))(
   'a cluster of $version ($commit) is upgraded one member at a time under load',
-  async ({ commit, version }) => {
+  async ({ commit }) => {
     const old = await releasedBuild(commit, ...flags)
     const current = currentBuild(...flags)
     await using folder = await temporaryFolder('rolling')
@@ -60,8 +58,7 @@ test.each(testedReleases.filter(({ rollingUpgrade }) => rollingUpgrade))(
 
     for (const key of ['before a rollback', 'one old member']) {
       const { timeMs, author } = await agreedInfo(cluster, key)
-      const isRecorded = !isOlder(version, historyVersion)
-      expect([timeMs > 0, author], key).toEqual([isRecorded, isRecorded ? 'root' : ''])
+      expect([timeMs > 0, author], key).toEqual([true, 'root'])
     }
     for (const spec of cluster.specs) {
       await putThrough(cluster, spec, 'all upgraded')
@@ -71,37 +68,6 @@ test.each(testedReleases.filter(({ rollingUpgrade }) => rollingUpgrade))(
     }
     await load.verify()
     await cluster.requireEqualHashes()
-  },
-)
-
-// 0.3.0 is the last release without directory IDs, so each upgrade from it assigns new ones.
-test.each(testedReleases.filter(({ version }) => version === '0.3.0'))(
-  'an upgrade from $version that was abandoned by reverting a disk can be repeated',
-  async ({ commit }) => {
-    const [old, current] = [await releasedBuild(commit), currentBuild()]
-    await using folder = await temporaryFolder('rolling')
-    await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
-    const [a, b, c] = cluster.specs
-    const restart = async (spec: MemberSpec, build: Build, whileStopped = async () => {}) => {
-      await cluster.stop(spec)
-      await whileStopped()
-      await cluster.start(build, spec)
-      await cluster.leader()
-    }
-    const copy = `${folder.path}/copy`
-    await cluster.start(old, a, b, c)
-    await restart(a, current)
-    await restart(b, current, () => cp(b.dataDirectory, copy, { recursive: true }))
-    await cluster.kill(a, b, c)
-    await rm(b.dataDirectory, { recursive: true })
-    await rename(copy, b.dataDirectory)
-    await cluster.start(old, a, b, c)
-    await cluster.requireEqualHashes()
-    for (const spec of [a, b]) await restart(spec, current)
-    await cluster.stop(c)
-    await cluster.leader()
-    await putThrough(cluster, b, 'key')
-    expect((await agreedInfo(cluster, 'key')).revision).toBe(2)
   },
 )
 

@@ -1,6 +1,12 @@
 import { rm } from 'node:fs/promises'
-import { describe, expect, test } from 'vitest'
-import { AdminService, KvService, LeaseService } from '../../../src/wire/generated/services.js'
+import { expect, test } from 'vitest'
+import { peerTooOld } from '../../../src/consensus/peers/index.js'
+import {
+  AdminService,
+  HistoryService,
+  KvService,
+  LeaseService,
+} from '../../../src/wire/generated/services.js'
 import {
   DeleteRangeRequest,
   LeaseTimeToLiveRequest,
@@ -8,13 +14,13 @@ import {
   RangeRequest,
 } from '../../../src/wire/index.js'
 import type { MemberSpec } from '../../support/cluster-processes.js'
-import { engineNames } from '../../support/member-process.js'
 import type { RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
+import { coreOnly } from '../../support/scope.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
-import { currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
-import { testedReleases } from './tested-releases.js'
+import { type Build, currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
+import { latestTooOld, oldestPeerRelease, testedReleases } from './tested-releases.js'
 import { Writer, writtenKeys } from './workloads.js'
 
 /** Lets a member without a quorum serve immediately, so that the test can inspect it. */
@@ -24,69 +30,106 @@ const flags = ['--wait-cluster-ready-timeout', '10ms']
  * its data.
  */
 const current = currentBuild(...flags, '--auto-replace')
-const cannotBeMixed = /cannot be mixed with .*; stop all members, upgrade them/
 
-describe.each(testedReleases.filter(({ rollingUpgrade }) => !rollingUpgrade))(
-  'a cluster of $version ($commit)',
-  ({ commit }) => {
-    test.each(engineNames)('is killed under writes and upgraded (%s)', async (engine) => {
-      await using folder = await temporaryFolder('stopped')
-      await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
-      const [a, b, behind] = cluster.specs
-      await cluster.start(await releasedBuild(commit, ...flags), a, b, behind)
-      const history = await cluster.withClient(await cluster.leader(), writeHistory)
-      await using first = new Writer([a, b]).start()
-      await using second = new Writer([b, a]).start()
-      await first.advance(10)
-      await cluster.kill(behind)
-      await Promise.all([first.advance(20), second.advance(20)])
-      await cluster.kill(a, b)
+test.each(testedReleases)(
+  'a cluster of $version ($commit) is killed under writes and upgraded',
+  async ({ commit }) => {
+    await using folder = await temporaryFolder('stopped')
+    await using cluster = await MixedCluster.create(folder.path, ['level', 'memory', 'level'])
+    const [a, b, behind] = cluster.specs
+    await cluster.start(await releasedBuild(commit, ...flags), a, b, behind)
+    const history = await cluster.withClient(await cluster.leader(), writeHistory)
+    await using first = new Writer([a, b]).start()
+    await using second = new Writer([b, a]).start()
+    await first.advance(10)
+    await cluster.kill(behind)
+    await Promise.all([first.advance(20), second.advance(20)])
+    await cluster.kill(a, b)
 
-      await cluster.start(current, a, b, behind)
-      await Promise.all([first.advance(5), second.advance(5)])
-      await expectNothingLost(cluster, [first, second], history)
+    // The log still records the old version for the member that is down.
+    await cluster.start(current, a, b)
+    await Promise.all([first.advance(5), second.advance(5)])
+    const keys = [bytes('stamped')]
+    const { infos } = await cluster.withClient(await cluster.leader(), async (client) => {
+      await client.call(KvService.put, PutRequest.create({ key: keys[0] }))
+      return client.call(HistoryService.info, { keys })
     })
-
-    test.each(engineNames)(
-      'rejects mixed versions with either majority, without damage (%s)',
-      async (engine) => {
-        await using folder = await temporaryFolder('mixed')
-        await using cluster = await MixedCluster.create(folder.path, [engine, engine, engine])
-        const [a, b, c] = cluster.specs
-        await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
-        const history = await cluster.withClient(await cluster.leader(), writeHistory)
-        const ids = await Promise.all(cluster.specs.map((spec) => memberId(cluster, spec)))
-        await using writer = new Writer(cluster.specs).start()
-        await writer.advance(10)
-
-        await cluster.stop(a)
-        await cluster.start(current, a)
-        await expectIsolated(cluster, writer, { minority: a, majority: [b, c] })
-        await cluster.stop(b)
-        await cluster.start(current, b)
-        await expectIsolated(cluster, writer, { minority: c, majority: [a, b] })
-        // Fails if the last old member has crashed.
-        await cluster.stop(c)
-        await cluster.start(current, c)
-
-        await writer.advance(5)
-        await expectNothingLost(cluster, [writer], history)
-        expect(await Promise.all(cluster.specs.map((spec) => memberId(cluster, spec)))).toEqual(ids)
-      },
-    )
-
-    test('rejects an upgraded member that has lost its data', async () => {
-      await using folder = await temporaryFolder('emptied')
-      await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
-      const [a, b, c] = cluster.specs
-      await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
-      await cluster.leader()
-      await cluster.kill(a)
-      await rm(a.dataDirectory, { recursive: true })
-      await expect(cluster.start(current, a)).rejects.toThrow(cannotBeMixed)
-    })
+    expect(infos[0].timeMs).toBeGreaterThan(0)
+    await cluster.start(current, behind)
+    await expectNothingLost(cluster, [first, second], history)
   },
 )
+
+/** It costs another release's build, so the core scope leaves it out. */
+const tooOld = coreOnly ? [] : [latestTooOld]
+
+test.each(
+  tooOld.flatMap((release) =>
+    ['go through the floor', 'stop all'].map((remedy) => ({ ...release, remedy })),
+  ),
+)('a live cluster of $version is rejected without damage: $remedy', async ({ commit, remedy }) => {
+  const old = await releasedBuild(commit, ...flags)
+  await using folder = await temporaryFolder('mixed')
+  await using cluster = await MixedCluster.create(folder.path, ['level', 'memory', 'level'])
+  const [a, b, c] = cluster.specs
+  await cluster.start(old, a, b, c)
+  const history = await cluster.withClient(await cluster.leader(), writeHistory)
+  const ids = await Promise.all(cluster.specs.map((spec) => memberId(cluster, spec)))
+  await using writer = new Writer(cluster.specs).start()
+  await writer.advance(10)
+  const restart = async (build: Build, spec: MemberSpec) => {
+    // Fails if the member has crashed.
+    await cluster.stop(spec)
+    await cluster.start(build, spec)
+  }
+  const rollTo = async (build: Build, ...specs: MemberSpec[]) => {
+    for (const spec of specs) {
+      await restart(build, spec)
+      await cluster.leader()
+    }
+  }
+  await restart(current, a)
+  await expectIsolated(cluster, writer, { minority: a, majority: [b, c] })
+
+  if (remedy === 'stop all') {
+    await restart(current, b)
+    await expectIsolated(cluster, writer, { minority: c, majority: [a, b] })
+    for (const spec of cluster.specs) await cluster.stop(spec)
+    await cluster.start(current, a, b, c)
+  } else {
+    await rollTo(old, a)
+    await restart(current, a)
+    await rollTo(await releasedBuild(oldestPeerRelease.commit, ...flags), a, b, c)
+    await rollTo(current, a, b, c)
+  }
+  await writer.advance(5)
+  await expectNothingLost(cluster, [writer], history)
+  expect(await Promise.all(cluster.specs.map((spec) => memberId(cluster, spec)))).toEqual(ids)
+})
+
+test.each(tooOld)(
+  'an empty member takes part in $version only after its upgrade',
+  async ({ commit }) => {
+    await using folder = await temporaryFolder('emptied')
+    await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
+    const [a, b, c] = cluster.specs
+    await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
+    const history = await cluster.withClient(await cluster.leader(), writeHistory)
+    await cluster.kill(a)
+    await rm(a.dataDirectory, { recursive: true })
+    await cluster.start(current, a)
+    await expectRejection(cluster, a)
+
+    for (const spec of cluster.specs) await cluster.stop(spec)
+    await cluster.start(current, a, b, c)
+    await expectNothingLost(cluster, [], history)
+  },
+)
+
+async function expectRejection(cluster: MixedCluster, spec: MemberSpec): Promise<void> {
+  const { process } = cluster.member(spec)
+  await waitFor(`${spec.name} logs the remedy`, () => process.output.includes(peerTooOld))
+}
 
 /**
  * Expects the majority to keep serving, the other member to receive nothing, and the upgraded
@@ -100,10 +143,7 @@ async function expectIsolated(
   const status = (spec: MemberSpec) =>
     cluster.withClient(spec, (client) => client.call(AdminService.getRaftStatus, {}))
   const upgraded = majority.includes(cluster.specs[0]) ? majority : [minority]
-  for (const spec of upgraded) {
-    const { process } = cluster.member(spec)
-    await waitFor(`${spec.name} logs the mix`, () => cannotBeMixed.test(process.output))
-  }
+  for (const spec of upgraded) await expectRejection(cluster, spec)
   await cluster.leader(majority)
   await waitFor('the minority has no leader', async () => (await status(minority)).leaderId === 0n)
   const { commit } = await status(minority)

@@ -1,3 +1,4 @@
+import { isOlder, oldestPeerVersion } from '../../../src/base/version.js'
 import { coreOnly, scope } from '../../support/scope.js'
 import { type Release, releases } from '../releases.js'
 
@@ -8,3 +9,10 @@ export const testedReleases: readonly Release[] = releases.slice(
 )
 
 export const latestRelease = releases.at(-1) as Release
+
+export function canShareCluster({ version }: Release): boolean {
+  return !isOlder(version, oldestPeerVersion)
+}
+
+export const oldestPeerRelease = releases.find(canShareCluster) as Release
+export const latestTooOld = releases.findLast((each) => !canShareCluster(each)) as Release

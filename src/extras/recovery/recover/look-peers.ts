@@ -1,4 +1,5 @@
 import { decodeOffer } from '../../../archive/format/index.js'
+import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import { isAt } from '../../../base/network/peer-address.js'
 import { describeFailureOf, isPeerUrl } from '../../../consensus/peers/index.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
@@ -20,7 +21,10 @@ import {
 /** Bounds the search, since each peer can name more. */
 const maxUrls = 256
 
-/** Asks everyone whom the configuration, the data, the backup or another peer names. */
+/**
+ * Asks everyone whom the configuration, the data, the backup or another peer names.
+ * @throws MetastoreError `member-mismatch` if one of them runs a release that is too old
+ */
 export async function queryPeers(
   { initialCluster }: MemberConfiguration,
   stored: Pick<
@@ -101,6 +105,8 @@ async function ask(
     return runningPeer(name, url, cluster)
   } catch (error) {
     const { kind, reason } = describeFailureOf(error)
+    // It may be serving, and cannot say what it holds.
+    if (kind === 'incompatible') throw new MetastoreError('member-mismatch', messageOf(error))
     if (kind === 'starting') return { kind, name, url }
     // Shortens Node's message for display.
     const problem = reason.replace(/^.*\(caused by: (.*)\)$/, '$1')

@@ -11,14 +11,14 @@ export const folders = {
   brokers: `${reservedPrefix}brokers/`,
   /** One key per online broker, attached to its heartbeat lease. */
   online: `${reservedPrefix}online/`,
-  /** Each broker's replica limit. Releases up to 0.2.0 ignore these keys. */
+  /** Each broker's replica limit. */
   limits: `${reservedPrefix}limits/`,
   topics: topicsFolder,
   /** Partition leaders. */
   leaders: `${reservedPrefix}leaders/`,
-  /** Recently deleted topics, by ID. Releases up to 0.4.0 ignore these keys. */
+  /** Recently deleted topics, by ID. */
   deletions: `${reservedPrefix}deletions/`,
-  /** The recoveries of each partition, by topic ID. Releases up to 0.8.0 ignore these keys. */
+  /** The recoveries of each partition, by topic ID. */
   lineages: `${reservedPrefix}lineages/`,
 } as const
 

@@ -91,7 +91,7 @@ export class ReplicaLimits {
     return undefined
   }
 
-  /** A broker that has published no limit, such as one of an earlier release, gets this member's. */
+  /** A broker that has published no limit yet gets this member's. */
   #limitOf(id: bigint): number {
     const { metadata, capacity } = this.#parts
     return metadata.limits.get(id)?.maxReplicas ?? capacity.limit

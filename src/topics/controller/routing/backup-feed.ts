@@ -47,7 +47,7 @@ interface Page extends Position {
   readonly isLast: boolean
 }
 
-/** Reads all partitions for the continuous backup, with requests that leaders of earlier releases serve too. */
+/** Reads all partitions for the continuous backup. */
 export class BackupFeed {
   readonly #broker: LocalBroker
   readonly #clock: Clock

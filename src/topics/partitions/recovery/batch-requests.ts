@@ -43,8 +43,6 @@ export async function fetchBatches(
     }
     return batches
   } catch (error) {
-    // Earlier releases do not know the request.
-    if (hasCode(error, 'malformed-message')) return []
     return hasCode(error, 'data-corrupt') ? 'blocked' : 'silent'
   }
 }

@@ -9,7 +9,7 @@ import { bytes, operation } from '../state-harness.js'
 
 const put = operation.put('a', 'b', 0n)
 const laterPut = Command.create({
-  header: CommandHeader.create({ requiredVersion: '0.9.0' }),
+  header: CommandHeader.create({ requiredVersion: '9.0.0' }),
   put: PutRequest.create({ key: bytes('a'), value: bytes('c') }),
 })
 /** A command with only the unassigned field 2000. */
@@ -63,7 +63,7 @@ describe('applying stops', () => {
     const engine = new MemoryEngine()
     const state = await KeyValueState.open(engine, { release: oldRelease })
     expect(() => state.apply(1, 1, laterPut)).toThrow(
-      'entry 1 needs metastore 0.9.0 or later, and this is 0.8.3',
+      'entry 1 needs metastore 9.0.0 or later, and this is 8.0.3',
     )
     state.commit()
     expect(state).toMatchObject({ revision: 1, appliedIndex: 0 })
@@ -80,7 +80,7 @@ test('an older release does not open state that requires a newer one', async () 
   state.commit()
   await expect(KeyValueState.open(engine, { release: oldRelease })).rejects.toMatchObject({
     code: 'program-too-old',
-    message: 'the stored state needs metastore 0.9.0 or later, and this is 0.8.3',
+    message: 'the stored state needs metastore 9.0.0 or later, and this is 8.0.3',
   })
   expect((await KeyValueState.open(engine, { release: newRelease })).revision).toBe(3)
 })

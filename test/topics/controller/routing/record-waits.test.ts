@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import { pause } from '../../../../src/base/time/clock.js'
 import { waitForRecords } from '../../../../src/topics/controller/routing/record-waits.js'
 import { WaitResponse } from '../../../../src/wire/index.js'
@@ -68,12 +67,5 @@ describe('Wait', () => {
     change(parts)
     await parts.clock.advance(500)
     expect(ready).toEqual([])
-  })
-
-  test('fails if a leader does not support it, so that the client polls', async () => {
-    const { wait } = setUp(() => {
-      throw new MetastoreError('unimplemented')
-    })
-    await expect(wait()).rejects.toMatchObject({ code: 'unimplemented' })
   })
 })
