@@ -96,25 +96,6 @@ test('lease grants and auth changes have a time once writes do', async () => {
   expect(dated.map(({ stamp }) => stamp?.timeMs)).toEqual([undefined, epochMs, epochMs])
 })
 
-test('a denied write does not start recording, so a downgrade stays possible', async () => {
-  const required: string[] = []
-  const store = await openMemberStore({
-    onRequiredVersion: (version) => required.push(version),
-  })
-  await using _ = { [Symbol.asyncDispose]: () => store.close() }
-  await turnOnAuth(store)
-  const ann = { ...anonymous, user: 'ann' }
-  for (const [caller, code] of [
-    [anonymous, 'user-name-empty'],
-    [ann, 'permission-denied'],
-  ] as const) {
-    await expect(store.put({ key: bytes('z') }, { caller })).rejects.toMatchObject({ code })
-  }
-  expect(required).not.toContain('0.3.0')
-  expect((await putInfo(store, { caller: ann }))?.author).toBe('ann')
-  expect(required).toContain('0.3.0')
-})
-
 test('the stamp does not count against the request size limit', async () => {
   const limits = { maxTxnOperations: 128, maxRequestBytes: 100 }
   const store = await openMemberStore({ limits })

@@ -25,7 +25,7 @@ if (!isOlder(version, readRecording().version)) {
 console.log('Writing its fixtures; this waits five minutes for a lease checkpoint')
 await writeFixtures(commit, checkout, checkpointWaitMs)
 if (!releases.some((release) => release.commit === commit)) {
-  appendRelease({ commit, version, rollingUpgrade: true })
+  appendRelease({ commit, version })
 }
 execFileSync('npx', ['biome', 'format', '--write', import.meta.dirname], { stdio: 'inherit' })
 console.log(`Recorded ${commit}. Run "npm test", then commit test/upgrade.`)
