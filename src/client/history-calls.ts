@@ -27,8 +27,7 @@ export async function callHistory<Request, Response>(
     if (!hasCode(error, 'unimplemented')) throw error
     throw new MetastoreError(
       error.code,
-      'this server does not record times and authors, which needs metastore 0.3.0 or later; ' +
-        'with etcd or an earlier release, read at a revision instead',
+      'this server does not record times and authors; with etcd, read at a revision instead',
       { cause: error },
     )
   }

@@ -53,7 +53,6 @@ export { createWithReplicas, singleCopyWarning } from './topics/default-replicas
 export { PartitionReader, type RecordBatch } from './topics/partition-reader.js'
 export { pollPartitions } from './topics/poll-partitions.js'
 export { SharedReads } from './topics/shared-reads.js'
-export { replicasUnsupported } from './topics/topic-calls.js'
 export type { Transaction, TransactionPutOptions, TransactOptions } from './transaction.js'
 export { lacksCredentials, startAdvice } from './transport/error-context.js'
 export type { RemoteStore } from './transport/remote-store.js'

@@ -33,7 +33,7 @@ export interface TransferStore {
   readPrefix(prefix: ByteString): AsyncIterable<StoredPage>
   /** Reads in one transaction. */
   read(reads: readonly KeyRead[]): Promise<StoredPage>
-  /** The limits of `Keys.Import`. Undefined for etcd, and for a release that does not offer it. */
+  /** The limits of `Keys.Import`. Undefined if the server does not offer it, as with etcd. */
   readAtomicLimits(): Promise<TransactionLimits | undefined>
   /** Sends a transaction with only these guards. A probe cannot succeed, so it may be retried. */
   transact(

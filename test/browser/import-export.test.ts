@@ -150,7 +150,7 @@ test('a large import renders only visible rows, is atomic if it can be, and othe
   await dialog.getByRole('option', { name: 'big/key9999', selected: true }).waitFor()
   expect(await dialog.getByRole('option').count()).toBeLessThan(50)
 
-  // As 0.5.0 responds beside an older member.
+  // As a server responds while it cannot import atomically.
   await page.route('**/keys/import-limits', (route) => route.fulfill({ json: {} }), { times: 1 })
   const fewer = Object.fromEntries(Object.entries(wanted).slice(0, 300))
   await choose('fewer.json', JSON.stringify(fewer))

@@ -27,7 +27,7 @@ test('undo says what to do instead, also through instances', async () => {
   const bad = await client.put('app/x', 'bad')
   await reject('a', running, undefined)
   const { code, err } = await run(`undo ${bad} --yes`)
-  expect([code, err]).toEqual([1, expect.stringContaining('needs metastore 0.7.0 or later')])
+  expect([code, err]).toEqual([1, expect.stringContaining('undo needs a metastore server')])
   const [, words] = /"metastore (get .*)" and put/.exec(err)
   expect((await run('instances live')).out).toContain('import it again')
   expect((await run(words.replace('KEY', 'app/x'))).out.trim()).toBe('good')

@@ -36,10 +36,9 @@ export function screenOfTop(top: Top, height: number, problem: string | undefine
 }
 
 export function missingWarnings({ activity }: Top): string[] {
-  return activity.missing.map(({ memberId, name, reason }) => {
-    const why = reason === 'unsupported' ? 'runs a release before 0.4.0' : 'did not respond'
+  return activity.missing.map(({ memberId, name }) => {
     const member = escapeControls(name) || toHexId(memberId)
-    return `warning: member ${member} ${why}, so its clients are missing`
+    return `warning: member ${member} did not respond, so its clients are missing`
   })
 }
 

@@ -26,7 +26,7 @@ export interface ClusterStatus {
   readonly archive?: ArchiveSummary
   /**
    * True if every member that responds encrypts its backups, and false if any does not. Absent without
-   * backups, or if that is unknown: a member runs a release before 0.9.0, or its keys do not match the backup.
+   * backups, or if that is unknown because a member's keys do not match the backup.
    */
   readonly backupEncrypted?: boolean
   /** How far back the history reaches. Present with `--early-compaction`, once history has been compacted. */

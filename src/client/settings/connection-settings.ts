@@ -11,7 +11,7 @@ const booleanText = /^(1|t|true|0|f|false)$/i
 
 /**
  * What the variables of these flags must be. Any other value counts as unset, because a shell
- * exports it to every command, and the first releases did not read these variables.
+ * exports it to every command.
  */
 const variableRules: Readonly<Record<string, (text: string) => boolean>> = {
   'command-timeout': (text) => (parseGoDuration(text) ?? 0) > 0,

@@ -6,7 +6,7 @@ export interface Position {
   readonly offset: number
   /** The CRC-32 of the record before it, if that is known. */
   readonly checksum?: number | undefined
-  /** The epochs that led here. Empty if unknown, as with a server before 0.10.0. */
+  /** The epochs that led here. Empty if unknown. */
   readonly epochs: readonly EpochStart[]
 }
 

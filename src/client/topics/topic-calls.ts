@@ -28,8 +28,6 @@ export const topicRetryPolicy: RetryPolicy = {
 }
 
 const topicsUnsupported = 'the server does not support topics: they require metastore, not etcd'
-export const replicasUnsupported =
-  "the server cannot change a topic's replica count: that requires metastore 0.8.0 or later"
 
 type Signal = CancelSignal | undefined
 
@@ -43,7 +41,7 @@ export class TopicCalls {
   })
   readonly grow = this.#method(createPartitionsMethod, waitsForPartitions)
   readonly alter = this.#method(alterTopicConfigMethod)
-  readonly alterReplicas = this.#method(alterReplicasMethod, { unsupported: replicasUnsupported })
+  readonly alterReplicas = this.#method(alterReplicasMethod)
   readonly members = this.#method(memberListMethod)
   readonly list = this.#method(listTopicsMethod)
   readonly append = this.#method(appendMethod)
@@ -65,7 +63,7 @@ export class TopicCalls {
 
   #method<Request extends object, Response>(
     method: Method<Request, Response>,
-    { serverWaitMs = 0, repeatable = true, unsupported = topicsUnsupported } = {},
+    { serverWaitMs = 0, repeatable = true } = {},
   ): (init: Partial<Request>, signal?: Signal, options?: RpcOptions) => Promise<Response> {
     return async (init, signal, options) => {
       const { waitMs = serverWaitMs } = init as Partial<ReadRequest>
@@ -73,7 +71,7 @@ export class TopicCalls {
         return await this.#rpc.call(method, init, { signal, repeatable, waitMs, ...options })
       } catch (error) {
         if (!hasCode(error, 'unimplemented')) throw error
-        throw new MetastoreError('unimplemented', unsupported, { cause: error })
+        throw new MetastoreError('unimplemented', topicsUnsupported, { cause: error })
       }
     }
   }

@@ -7,8 +7,6 @@ const day = 24 * 60 * minute
 
 /** The most notice that is given of a warning. A CA takes longer to replace. */
 const maxNotice = { certificate: 30 * day, ca: 90 * day }
-/** Members before 0.5.0 report only the expiry. This gives two weeks of notice. */
-const assumedLifetime = 56 * day
 
 /** Thresholds follow the lifetime, because automatic renewal starts with a third of it left. */
 export function certificateProblems(
@@ -18,12 +16,12 @@ export function certificateProblems(
 ): Problem[] {
   const now = Math.floor(nowMs / 1000)
   const judge = (kind: 'certificate' | 'ca', subject: string, from?: number, until?: number) => {
-    if (until === undefined) return []
+    if (from === undefined || until === undefined) return []
     const left = until - now
-    const lifetime = from === undefined ? assumedLifetime : until - from
+    const lifetime = until - from
     const isWithin = (share: number, least: number, most: number) =>
       left < Math.max(least, Math.min(lifetime * share, most))
-    if (from !== undefined && from > now + minute) {
+    if (from > now + minute) {
       return [
         problem(
           `${kind}-expired`,

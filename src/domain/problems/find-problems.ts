@@ -1,5 +1,5 @@
 // The one judgement of a cluster's health. The client makes it for `status`, so that it works against
-// etcd and earlier releases, and a member makes it for the web UI and its metrics.
+// etcd, and a member makes it for the web UI and its metrics.
 
 import { availabilityProblems, quorumProblems, replicationProblems } from './availability.js'
 import { backupProblems } from './backups.js'

@@ -160,11 +160,3 @@ function encodeReason(reason: string): string {
   // The round trip replaces lone surrogates, which cannot be percent-encoded.
   return encodeURIComponent(textOf(bytes) ?? '')
 }
-
-/** A rejection handler for new routes. A load balancer may have chosen an older member, whose 404 need not be JSON. */
-export function emptyIfUnknownRoute(error: unknown): Record<string, never> {
-  const notFound = 5
-  if (error instanceof CallError && (error.code === notFound || /HTTP 404/.test(error.message)))
-    return {}
-  throw error
-}

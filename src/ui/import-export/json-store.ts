@@ -14,7 +14,7 @@ import {
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import type { KeyValue, RangeResponse } from '../base/messages.js'
-import { CallError, emptyIfUnknownRoute, type Server } from '../base/server.js'
+import { CallError, type Server } from '../base/server.js'
 
 const invalidArgument = 3
 const notFound = 5
@@ -97,9 +97,11 @@ async function readAtomicLimits(
   server: Server,
   signal: AbortSignal | undefined,
 ): Promise<TransactionLimits | undefined> {
-  const limits = await server
-    .call<Record<string, string>>('metastore/keys/import-limits', {}, signal)
-    .catch(emptyIfUnknownRoute)
+  const limits = await server.call<Record<string, string>>(
+    'metastore/keys/import-limits',
+    {},
+    signal,
+  )
   const maxOperations = Number(limits.max_operations ?? 0)
   return maxOperations > 0 ? { maxOperations, maxBytes: Number(limits.max_bytes) } : undefined
 }

@@ -61,9 +61,9 @@ export function Clients({ prefix }: { readonly prefix: Bytes }) {
       {(activity, ranked) => (
         <>
           <p class="quiet">{summaryOf(activity)}</p>
-          {activity.missing?.map(({ member_id = '0', name, reason }) => (
+          {activity.missing?.map(({ member_id = '0', name }) => (
             <p key={member_id} class="failed">
-              {`The clients of member ${escapeControls(name || formatId(member_id))} are missing: it ${reason === 'unsupported' ? 'runs an older release' : 'is unreachable'}.`}
+              {`The clients of member ${escapeControls(name || formatId(member_id))} are missing: it is unreachable.`}
             </p>
           ))}
           <BarTable

@@ -1,5 +1,5 @@
 import { type Bytes, fromBase64, prefixRange } from '../base/bytes.js'
-import { CallError, emptyIfUnknownRoute, type Server } from '../base/server.js'
+import { CallError, type Server } from '../base/server.js'
 
 export interface User {
   readonly name: string
@@ -51,7 +51,7 @@ interface NameCheck {
 
 /** Whether a removed user's certificate could log in under this name. */
 export function checkUserName(server: Server, name: string): Promise<NameCheck> {
-  return server.call<NameCheck>('metastore/users/check-name', { name }).catch(emptyIfUnknownRoute)
+  return server.call<NameCheck>('metastore/users/check-name', { name })
 }
 
 async function readUser(server: Server, name: string): Promise<User> {

@@ -22,7 +22,6 @@ export class FakeTopic {
   appends = 0
   reads = 0
   losesResponses = false
-  hasWait = true
   /** Like the server, which looks for a leader for 10 s. */
   holdsAppends = false
   /** Each one makes the connection resend the waits in flight. */
@@ -33,7 +32,7 @@ export class FakeTopic {
   requests = 0
   stored: { value: Buffer; modRevision?: number } | undefined
   revision = 1
-  /** By partition. A server before 0.10.0 has none. */
+  /** By partition. */
   epochs: { id: string; offset: number }[][] = []
   readonly offline = new Set<number>()
   /** Thrown by the next requests of any kind. */
@@ -108,7 +107,6 @@ export class FakeTopic {
   }
 
   async Wait({ partitions }: WaitRequest, signal, onRetry) {
-    if (!this.hasWait) throw new MetastoreError('unimplemented')
     let { restarts } = this
     while (!signal.aborted) {
       if (this.restarts > restarts) onRetry()

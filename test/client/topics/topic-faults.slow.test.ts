@@ -291,30 +291,23 @@ describe('a consumer', () => {
     expect(JSON.parse(String(topic.stored?.value)).offsets).toEqual({ 0: 1 })
   })
 
-  test.each([
-    ['with Wait', true, 0],
-    ['without Wait', false, 10],
-  ])(
-    'shares few requests with others, past offline partitions, %s',
-    async (_name, hasWait, maxIdleRequests) => {
-      const topic = new FakeTopic(...numbers(200).map(() => []))
-      topic.hasWait = hasWait
-      for (let partition = 0; partition < 50; partition++) topic.offline.add(partition)
-      const consumers = numbers(5).map(() => topic.client.topics.consumer('t'))
-      const taken = Promise.all(consumers.map((consumer) => take(consumer, 1)))
-      await topic.run(1500)
-      const before = topic.requests
-      await topic.run(1000)
-      expect(topic.requests - before).toBeLessThanOrEqual(maxIdleRequests)
-      topic.logs[199].push(Buffer.from('a'))
-      await topic.run(1500)
-      expect((await taken).flat()).toEqual(Array(5).fill({ partition: 199, offset: 0, value: 'a' }))
-      await Promise.all(consumers.map((consumer) => consumer.close()))
-      await topic.run(50)
-      expect(topic.mostOpen).toBeLessThanOrEqual(40)
-      expect([topic.open, topic.clock.timerCount]).toEqual([0, 0])
-    },
-  )
+  test('shares few requests with others, past offline partitions', async () => {
+    const topic = new FakeTopic(...numbers(200).map(() => []))
+    for (let partition = 0; partition < 50; partition++) topic.offline.add(partition)
+    const consumers = numbers(5).map(() => topic.client.topics.consumer('t'))
+    const taken = Promise.all(consumers.map((consumer) => take(consumer, 1)))
+    await topic.run(1500)
+    const before = topic.requests
+    await topic.run(1000)
+    expect(topic.requests - before).toBe(0)
+    topic.logs[199].push(Buffer.from('a'))
+    await topic.run(1500)
+    expect((await taken).flat()).toEqual(Array(5).fill({ partition: 199, offset: 0, value: 'a' }))
+    await Promise.all(consumers.map((consumer) => consumer.close()))
+    await topic.run(50)
+    expect(topic.mostOpen).toBeLessThanOrEqual(40)
+    expect([topic.open, topic.clock.timerCount]).toEqual([0, 0])
+  })
 
   test('names an unreadable record, and skips it only on request', async () => {
     const { topics } = new FakeTopic(['{', '1']).client.json()

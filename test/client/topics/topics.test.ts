@@ -3,9 +3,9 @@ import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { TopicCalls } from '../../../src/client/topics/topic-calls.js'
 import { ServedClient, take, ways } from '../client-fixture.js'
 
-test('names the release that a server needs to change a replica count', async () => {
+test('says that etcd has no topics', async () => {
   const calls = new TopicCalls({ call: () => Promise.reject(new MetastoreError('unimplemented')) })
-  await expect(calls.alterReplicas({ name: 't', replicationFactor: 3 })).rejects.toThrow('0.8.0')
+  await expect(calls.wait({})).rejects.toThrow('does not support topics')
 })
 
 describe.each(ways)('topics (%s)', (way) => {

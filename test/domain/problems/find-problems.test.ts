@@ -112,10 +112,8 @@ test.each([
   [365 * day, 2 * day, 'expired'],
   [365 * day, -1, 'expired'],
   [365 * day, 366 * day, 'expired'],
-  [undefined, 15 * day, undefined],
-  [undefined, 13 * day, 'expiring'],
 ])('a certificate for %s s with %s s left is %s', (lifetime, validUntil, state) => {
-  const certificate = { shownTo: 'peers', validUntil, validFrom: lifetime && validUntil - lifetime }
+  const certificate = { shownTo: 'peers', validUntil, validFrom: validUntil - lifetime }
   expect(certificateProblems('a', [certificate], 0).map(({ id }) => id)).toEqual(
     state ? [`certificate-${state}`] : [],
   )

@@ -1,5 +1,4 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
-import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import type { Route } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
@@ -35,9 +34,8 @@ export function activityRoute(store: Store, clock: Clock, members: MemberActivit
     const missing: MissingMember[] = []
     const reports = await withDeadline({ clock, timeoutMs: reportTimeoutMs, signal }, (source) => {
       const asked = others.map(({ id: memberId, name }) =>
-        members.askActivity(memberId, request, source).catch((error: unknown) => {
-          const reason = hasCode(error, 'unimplemented') ? 'unsupported' : 'unreachable'
-          missing.push({ memberId, name, reason })
+        members.askActivity(memberId, request, source).catch(() => {
+          missing.push({ memberId, name, reason: 'unreachable' })
           return []
         }),
       )

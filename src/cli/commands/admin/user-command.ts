@@ -110,7 +110,7 @@ async function warnOfReuse(
   printProblem(stderr, warning)
 }
 
-/** Returns undefined for etcd and for releases before 0.8.0. */
+/** Returns undefined for etcd. */
 function checkUserName(store: RemoteStore, name: string) {
   return store.call(AdminService.checkUserName, { name }, asRead).catch(ignoring('unimplemented'))
 }

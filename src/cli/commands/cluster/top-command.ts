@@ -140,7 +140,7 @@ async function readTop(
     return { prefix: query.sizes.prefix, sizes, activity }
   } catch (error) {
     if (!hasCode(error, 'unimplemented')) throw error
-    const message = 'top needs metastore 0.4.0 or later; this server is etcd or an earlier release'
+    const message = 'the server does not support top: it requires metastore, not etcd'
     throw new MetastoreError(error.code, message, { cause: error })
   }
 }

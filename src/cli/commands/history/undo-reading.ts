@@ -24,7 +24,7 @@ export async function readUndoPlan(store: ImportStore, revision: number): Promis
   ).catch((error: unknown) => {
     if (!hasCode(error, 'unimplemented')) throw error
     const message =
-      'undo needs metastore 0.7.0 or later on the server; with etcd or an earlier release, read ' +
+      'undo needs a metastore server; with etcd, read ' +
       `each key with "metastore get KEY --rev ${revision - 1}" and put that value again, or delete the key if it had none, ` +
       'which also overwrites any later change to that key'
     throw new MetastoreError(error.code, message, { cause: error })

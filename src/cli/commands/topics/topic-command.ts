@@ -2,15 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
-import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { configurationError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { nextTurn } from '../../../base/time/timers.js'
-import {
-  createWithReplicas,
-  type RemoteStore,
-  replicasUnsupported,
-  singleCopyWarning,
-} from '../../../client/index.js'
+import { createWithReplicas, type RemoteStore, singleCopyWarning } from '../../../client/index.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { ClusterService, TopicsService } from '../../../wire/generated/services.js'
 import {
@@ -216,16 +211,11 @@ class TopicCommand {
         `--replicas: must be between 1 and the number of members, not ${replicationFactor}`,
       )
     }
-    try {
-      await this.#retried(TopicsService.alterReplicas, {
-        name: this.#name,
-        replicationFactor,
-        dryRun,
-      })
-    } catch (error) {
-      if (!hasCode(error, 'unimplemented')) throw error
-      throw new MetastoreError('unimplemented', replicasUnsupported, { cause: error })
-    }
+    await this.#retried(TopicsService.alterReplicas, {
+      name: this.#name,
+      replicationFactor,
+      dryRun,
+    })
   }
 
   async #reassign({

@@ -8,10 +8,7 @@ import type { Preview } from '../../output/dry-run.js'
 import { counted } from '../../output/printing.js'
 import { isLost, isWaiting } from './topic-reader.js'
 
-/**
- * Describes what the topic commands would do. It only reads, because an older server would ignore
- * a dry-run field in a request, and make the change.
- */
+/** Describes what the topic commands would do. It only reads. */
 export class TopicPreview {
   readonly #call: RemoteStore['call']
   readonly #topic: Topic

@@ -89,11 +89,11 @@ test('top needs root, names users, and escapes their text', async () => {
   expect(out).not.toContain('\x07')
 })
 
-test('top explains an older server and rejects an unknown column', async () => {
+test('top explains a server without its methods and rejects an unknown column', async () => {
   await using served = await serveStore({ host: testHost })
   expect(await run(served.endpoint, 'top')).toMatchObject({
     code: 1,
-    err: expect.stringContaining('needs metastore 0.4.0'),
+    err: expect.stringContaining('requires metastore'),
   })
   expect((await run(served.endpoint, 'top --sort size')).code).toBe(2)
 })
