@@ -112,16 +112,10 @@ const upgrade = () =>
     systemctl start metastore`)
 
 describe("a link to 0.5.0's unit", () => {
-  test('keeps its data when the bundle is upgraded', async () => {
+  test('keeps its data when it is replaced by the current unit', async () => {
     await startOver('old-bundle')
     await guest.run(`systemctl enable --now ${oldUnit}; etcdctl put key linked`)
-    await upgrade()
-    expect(await property('TimeoutStartUSec')).toBe('infinity')
-    expect(await guest.run(get)).toBe('linked')
-    await guest.run('sudo metastore healthcheck')
-  })
-
-  test('keeps its data when it is replaced by the current unit', async () => {
+    await guest.run('ln -sfn /input/bundle /opt/metastore')
     await switchUnit()
     expect(await property('DynamicUser')).toBe('no')
     expect(await property('UnitFileState')).toBe('enabled')

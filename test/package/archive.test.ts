@@ -60,7 +60,7 @@ test('the checksum matches', async () => {
 
 test('the archive has licenses, and no development tools or foreign binaries', async () => {
   const files = (await project.run('find', unpacked, '-type', 'f', '-printf', '%P\n')).split('\n')
-  expect(files).toEqual(expect.arrayContaining(['LICENSE', 'deploy/metastore.service']))
+  expect(files).toEqual(expect.arrayContaining(['LICENSE', 'deploy/systemd/metastore.service']))
   const monitoring = ['prometheus.yml', 'alerts.yml', 'grafana-dashboard.json']
   expect(files).toEqual(expect.arrayContaining(monitoring.map((file) => `deploy/${file}`)))
   expect(files).toContainEqual(expect.stringMatching(/^runtime\/(licenses\/nodejs\/)?LICENSE$/))

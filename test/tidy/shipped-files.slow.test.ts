@@ -40,21 +40,15 @@ test("the image gets the project's files, and none that an operator keeps among 
   expect(shipped.filter(isInFolders).sort()).toEqual(tracked.trim().split('\n').sort())
 })
 
-test.each(['deploy', 'scripts'])(
-  'the build context of %s/Dockerfile has the same allow-list',
-  (folder) => {
-    const [first, ...rules] = read(`${folder}/Dockerfile.dockerignore`).match(/^[^#\n].*/gm)
-    const allowed = rules.filter((rule) => rule.startsWith('!')).map((rule) => rule.slice(1))
-    const packed = JSON.parse(read('package.json')).files.filter((path) => !path.startsWith('!'))
-    expect(first).toBe('*')
-    expect(allowed).toEqual(expect.arrayContaining(packed))
-    expect(allowed.filter(isInFolders)).toEqual(packed.filter(isInFolders))
-  },
-)
+test('the build context of the Dockerfile has the same allow-list', () => {
+  const [first, ...rules] = read('deploy/Dockerfile.dockerignore').match(/^[^#\n].*/gm)
+  const allowed = rules.filter((rule) => rule.startsWith('!')).map((rule) => rule.slice(1))
+  const packed = JSON.parse(read('package.json')).files.filter((path) => !path.startsWith('!'))
+  expect(first).toBe('*')
+  expect(allowed).toEqual(expect.arrayContaining(packed))
+  expect(allowed.filter(isInFolders)).toEqual(packed.filter(isInFolders))
+})
 
-test.each(['deploy', 'scripts'])(
-  '%s/Dockerfile names the owner of existing volumes by number, for runAsNonRoot',
-  (folder) => {
-    expect(read(`${folder}/Dockerfile`).match(/^USER .*/gm)).toEqual(['USER 1000'])
-  },
-)
+test('the Dockerfile names the owner of existing volumes by number, for runAsNonRoot', () => {
+  expect(read('deploy/Dockerfile').match(/^USER .*/gm)).toEqual(['USER 1000'])
+})

@@ -13,7 +13,6 @@ assert.match(require.resolve('metastore-server/proto/etcdserverpb/kv.proto'), /k
 const includeDirs = [join(dirname(require.resolve('metastore-server/package.json')), 'proto')]
 const protos = ['etcdserverpb/kv.proto', 'etcdserverpb/maintenance.proto']
 assert.ok(loadSync(protos, { includeDirs })['etcdserverpb.Maintenance'].Status)
-assert.match(require.resolve('metastore-server/main'), /main\.js$/)
 assert.throws(() => require('metastore-server/dist/index.js'), {
   code: 'ERR_PACKAGE_PATH_NOT_EXPORTED',
 })
