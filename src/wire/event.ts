@@ -27,17 +27,12 @@ export class Event {
   }
 
   /**
-   * Creates a delete event for the key of `deleted` at `revision`. `previous` is the previous
-   * value, or a function that reads it on demand.
+   * Creates a delete event for the key of `deleted` at `revision`. `find` reads the previous
+   * value on demand.
    */
-  static deletion(
-    deleted: KeyValue,
-    revision: number,
-    previous?: KeyValue | (() => KeyValue | undefined),
-  ): Event {
+  static deletion(deleted: KeyValue, revision: number, find: () => KeyValue | undefined): Event {
     const event = new Event(EventType.DELETE, undefined)
-    if (typeof previous === 'function') event.find = previous
-    else event.previous = previous
+    event.find = find
     event.deleted = deleted
     event.deletedAt = revision
     return event

@@ -150,8 +150,9 @@ test('a large import renders only visible rows, is atomic if it can be, and othe
   await dialog.getByRole('option', { name: 'big/key9999', selected: true }).waitFor()
   expect(await dialog.getByRole('option').count()).toBeLessThan(50)
 
-  // As a server responds while it cannot import atomically.
-  await page.route('**/keys/import-limits', (route) => route.fulfill({ json: {} }), { times: 1 })
+  // Low limits make a small import take several transactions.
+  const json = { max_operations: '128', max_bytes: '1000000' }
+  await page.route('**/keys/import-limits', (route) => route.fulfill({ json }), { times: 1 })
   const fewer = Object.fromEntries(Object.entries(wanted).slice(0, 300))
   await choose('fewer.json', JSON.stringify(fewer))
   await dialog.getByRole('alert').getByText('takes 3 transactions').waitFor()

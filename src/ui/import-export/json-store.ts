@@ -96,14 +96,13 @@ async function* scanPrefix(
 async function readAtomicLimits(
   server: Server,
   signal: AbortSignal | undefined,
-): Promise<TransactionLimits | undefined> {
+): Promise<TransactionLimits> {
   const limits = await server.call<Record<string, string>>(
     'metastore/keys/import-limits',
     {},
     signal,
   )
-  const maxOperations = Number(limits.max_operations ?? 0)
-  return maxOperations > 0 ? { maxOperations, maxBytes: Number(limits.max_bytes) } : undefined
+  return { maxOperations: Number(limits.max_operations), maxBytes: Number(limits.max_bytes) }
 }
 
 function readOf({ key, rangeEnd }: KeyRead): object {

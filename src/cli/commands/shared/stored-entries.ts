@@ -73,12 +73,7 @@ export function transferStoreOf(store: ImportStore, reason?: string): TransferSt
 
 export async function readAtomicLimits(store: ImportStore): Promise<TransactionLimits | undefined> {
   try {
-    const limits = await store.call(
-      KeysService.importLimits,
-      {},
-      { repeatable: true, isRead: true },
-    )
-    return limits.maxOperations > 0 ? limits : undefined
+    return await store.call(KeysService.importLimits, {}, { repeatable: true, isRead: true })
   } catch (error) {
     if (hasCode(error, 'unimplemented')) return undefined
     throw error
