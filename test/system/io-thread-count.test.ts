@@ -11,7 +11,6 @@ function threadsFor(...words) {
 test('only --io-threads starts threads, and grpc-js has none', () => {
   expect(threadsFor()).toBe(0)
   expect(threadsFor('--io-threads=')).toBe(0)
-  expect(threadsFor('--io-threads-always-active')).toBe(0)
   expect(threadsFor('--io-threads=13')).toBe(process.platform === 'linux' ? 13 : 0)
   expect(threadsFor('--io-threads=0')).toBe(0)
   expect(threadsFor('--grpc-server=grpc-js')).toBe(0)

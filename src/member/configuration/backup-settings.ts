@@ -51,7 +51,7 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
 
 function backupLocation(text: string, isContinuous: boolean): string {
   try {
-    // Scheduled backups accept any path, as in 0.3.0.
+    // Scheduled backups accept any path.
     if (isContinuous) rejectUnsupportedUrl(text)
     if (!isS3Url(text)) return resolve(text)
     parseS3Url(text)

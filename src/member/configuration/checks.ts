@@ -20,10 +20,13 @@ export class Checks {
   readonly warnings: string[] = []
   readonly #raw: RawValues
   readonly #problems: string[]
+  readonly #notes: readonly string[]
   readonly #wrong = new Set<SettingName>()
 
-  constructor(raw: RawValues, problems: readonly string[]) {
+  /** `notes` follow the problems, if there are any, because they may explain them. */
+  constructor(raw: RawValues, problems: readonly string[], notes: readonly string[] = []) {
     this.#raw = raw
+    this.#notes = notes
     this.#problems = [...problems]
     const checked = settingNames.map((name) => {
       const { schema, defaultText }: Setting<unknown> = settings[name]
@@ -59,7 +62,8 @@ export class Checks {
 
   /** @throws MetastoreError `configuration-invalid` if any setting is invalid */
   throwProblems(): void {
-    if (this.#problems.length > 0) throw configurationError(this.#problems.join('\n'))
+    if (this.#problems.length === 0) return
+    throw configurationError([...this.#problems, ...this.#notes].join('\n'))
   }
 
   #read<T>(name: SettingName, schema: ValueSchema<T>, defaultText: string, fallback: () => T): T {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { invoke } from './invoke.js'
+import { fromFile, invoke, rejection } from './invoke.js'
 
 function setUp(line: string) {
   const invocation = invoke({ words: line.split(' ') })
@@ -15,6 +15,7 @@ describe('a value that etcd starts with', () => {
     '--watch-progress-notify-interval=0',
     '--watch-progress-notify-interval=-1s',
     '--warning-unary-request-duration=0s',
+    '--grpc-keepalive-min-time=-1s',
     '--snapshot-catchup-entries=0',
     '--auto-compaction-mode=',
     '--auto-compaction-retention=',
@@ -129,12 +130,34 @@ describe('TLS settings', () => {
   })
 })
 
-test.each([
-  ['01000', 512, '01000 is octal for 512, as in etcd; if you mean 1000, remove the leading zero'],
-  ['0700', 700, 'reading 0700 as decimal 700'],
-])('--election-timeout %s is %i, with a warning', (text, electionTimeoutMs, warning) => {
-  expect(setUp(`--name 010 --max-learners 07 --election-timeout ${text}`)).toMatchObject({
-    configuration: { name: '010', electionTimeoutMs },
-    warnings: [expect.stringContaining(`--election-timeout: ${warning}`)],
+test('a number with a leading zero is octal, with a warning', () => {
+  expect(setUp('--name 010 --max-learners 07 --election-timeout 01000')).toMatchObject({
+    configuration: { name: '010', electionTimeoutMs: 512 },
+    warnings: [expect.stringContaining('--election-timeout: 01000 is octal for 512')],
   })
+})
+
+test('a number that is valid only in decimal is rejected with its octal value', () => {
+  expect(rejection({ words: ['--election-timeout', '0700'] })).toContain('0700 is octal for 448')
+})
+
+test.each(['grpc-keepalive-interval', 'grpc-keepalive-timeout', 'grpc-keepalive-min-time'])(
+  '--%s takes a negative duration, as in etcd, but no invalid one',
+  (name) => {
+    expect(setUp(`--${name}=-1s`).configuration).toEqual(setUp(`--${name}=0s`).configuration)
+    expect(rejection({ words: [`--${name}=soon`] })).toContain(`--${name}: must be a duration`)
+  },
+)
+
+test('a removed setting is rejected as a flag, and reported as a variable or a file key', () => {
+  const warningOf = (origin: string) => ({
+    warnings: [expect.stringContaining(`${origin} has no effect: unknown setting`)],
+  })
+  expect(rejection({ words: ['--range-cache-bytes=1'] })).toContain('--range-cache-bytes')
+  const environment = { ETCD_RANGE_CACHE_BYTES: '1' }
+  expect(invoke({ environment })).toMatchObject(warningOf('ETCD_RANGE_CACHE_BYTES'))
+  const file = 'name: a\nrange-cache-bytes: 1'
+  expect(invoke({ words: fromFile, file })).toMatchObject(
+    warningOf('range-cache-bytes in etcd.yaml'),
+  )
 })

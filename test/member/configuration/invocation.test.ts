@@ -97,7 +97,7 @@ describe('settings', () => {
       '--max-partition-replicas 11',
       '--listen-client-http-urls unixs:h --socket-reuse-port',
       '--grpc-keepalive-interval 2s --grpc-keepalive-timeout 3s --grpc-keepalive-min-time 4s',
-      '--io-threads 0 --io-threads-always-active',
+      '--io-threads 0',
       '--max-client-connections 9 --memory-limit-bytes 11 --row-cache-bytes 8 --grpc-server grpc-js --feature-gates LeaseCheckpoint=true',
       '--listen-metrics-urls http://[::1]:4 --metrics extensive --enable-grpc-gateway=false --ui=false --cors https://a,https://b --host-whitelist c,d',
       '--warning-unary-request-duration 2s --warning-apply-duration 5ms',

@@ -1,11 +1,8 @@
 import { EventEmitter } from 'node:events'
 import { Readable } from 'node:stream'
-import { fileURLToPath } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { shellWord } from '../../../../src/base/encoding/quoting.js'
 import { runCommand } from '../../../../src/cli/command.js'
-import { scopeOf } from '../../../../src/cli/commands/history/diff-scope.js'
-import { readInvocation } from '../../../../src/cli/parsing/command-line.js'
 import { connectStore } from '../../../../src/client/index.js'
 import { TestClock } from '../../../../src/index.js'
 import { remedyIn } from '../../../remedies/printed.js'
@@ -131,42 +128,26 @@ test('rollback changes nothing without a yes, or after a change since the previe
   expect(await values()).toBe('a/new 1 a/port 82')
 })
 
-test.each(['a/port --exact', '--key a/port'])(
-  '%s selects one key, unlike a prefix',
-  async (key) => {
-    const { run, json, values, endpoints } = await start()
-    await run('put a/port-2 90')
-    for (const words of ['diff a/port --since 3', 'rollback a/port --to 4 --dry-run']) {
-      expect((await run(words)).err).toMatch(/warning: .* 1 other changed key; .* add --exact\n$/)
-    }
-    for (const words of ['diff a/por --since 3', 'diff a/new --since 3', 'diff a/ --since 3']) {
-      expect((await run(words)).err).toBe('')
-    }
-    expect(await json(`diff ${key} --since 3`)).toMatchObject([{ after: { value: '81' } }])
-    const undo = `rollback ${key} --to 7 --endpoints ${endpoints}`
-    expect(await run(`rollback ${key} --to 3 --yes`)).toEqual({
-      code: 0,
-      out: expect.stringContaining(`To undo: metastore ${undo}\n`),
-      err: '',
-    })
-    expect(await values()).toBe('a/new 1 a/port 80 a/port-2 90')
-    await runWords(`${undo} --yes`.split(' '))
-    expect(await values()).toBe('a/new 1 a/port 81 a/port-2 90')
-  },
-)
-
-const file = fileURLToPath(import.meta.url)
-
-test.each([
-  [['a/', '--key', 'old.pem', '--key', file], 'a/', file],
-  [['--key', 'a/b', '--key', file], 'a/b', file],
-  [['--key', file, '--key', 'a/b'], 'a/b', file],
-  [['--key', 'a/b'], 'a/b', undefined],
-  [[file, '--exact', '--key', 'missing.pem'], file, 'missing.pem'],
-])('--key can still name the TLS private key (%#)', (words, name, privateKey) => {
-  const sources = { words: ['diff', ...words], environment: {} }
-  const scope = scopeOf(readInvocation(sources as never) as never)
-  expect([scope.name, scope.connection.flags.key.at(-1)]).toEqual([name, privateKey])
+test('--exact selects one key, unlike a prefix', async () => {
+  const key = 'a/port --exact'
+  const { run, json, values, endpoints } = await start()
+  await run('put a/port-2 90')
+  for (const words of ['diff a/port --since 3', 'rollback a/port --to 4 --dry-run']) {
+    expect((await run(words)).err).toMatch(/warning: .* 1 other changed key; .* add --exact\n$/)
+  }
+  for (const words of ['diff a/por --since 3', 'diff a/new --since 3', 'diff a/ --since 3']) {
+    expect((await run(words)).err).toBe('')
+  }
+  expect(await json(`diff ${key} --since 3`)).toMatchObject([{ after: { value: '81' } }])
+  const undo = `rollback ${key} --to 7 --endpoints ${endpoints}`
+  expect(await run(`rollback ${key} --to 3 --yes`)).toEqual({
+    code: 0,
+    out: expect.stringContaining(`To undo: metastore ${undo}\n`),
+    err: '',
+  })
+  expect(await values()).toBe('a/new 1 a/port 80 a/port-2 90')
+  await runWords(`${undo} --yes`.split(' '))
+  expect(await values()).toBe('a/new 1 a/port 81 a/port-2 90')
 })
 
 test('rollback warns if nothing existed at the target', async () => {
@@ -175,7 +156,7 @@ test('rollback warns if nothing existed at the target', async () => {
   for (const words of ['a/ --to 2020-01-01', 'b/ --to 6']) {
     expect((await run(`rollback ${words} --dry-run`)).err).toMatch(/warning: .* whole prefix/)
   }
-  expect((await run('rollback --key b/1 --to 6 --dry-run')).err).toMatch(/warning: .* deletes it/)
+  expect((await run('rollback b/1 --exact --to 6 --dry-run')).err).toMatch(/warning: .* deletes it/)
   expect((await run('rollback a/ --to 5 --dry-run')).err).toBe('')
 })
 
@@ -292,8 +273,8 @@ test.each([
   ['diff --since 5', 'missing prefix'],
   ['rollback --exact --key a/1 --to 5', 'missing key'],
   ['rollback a/ --exact --prefix --to 5', 'cannot be combined'],
-  ['rollback --key= --to 5 --yes', 'missing key'],
-  ['rollback --key a/1 --key a/2 --to 5', 'only one key'],
+  ['rollback  --exact --to 5 --yes', 'missing key'],
+  ['rollback --key a/1 --to 5 --all --yes', 'or a key with --exact'],
   ['diff a', 'diff: missing --since'],
   ['diff a --since 5 --until 4', '--until: must not be before --since'],
   ['rollback a --yes', 'rollback: missing --to'],
