@@ -1,11 +1,21 @@
 import { quote } from '../encoding/quoting.js'
-import { type Reject, readDate, type WrittenDate, type WrittenDay } from './written-date.js'
+import {
+  type Reject,
+  readDate,
+  type WrittenDate,
+  type WrittenDay,
+  type ZoneMeanings,
+} from './written-date.js'
 
 /** A point in a store's history. A time stands for the last revision at or before it. */
 export type PointInTime = { revision: number } | { timeMs: number }
 
-/** Returns how far local time is ahead of UTC at an instant, in milliseconds. */
-export type TimeZone = (timeMs: number) => number
+export interface TimeZone {
+  /** How far local time is ahead of UTC at an instant, in milliseconds. */
+  offsetAt(timeMs: number): number
+  /** The English name at an instant, such as "Pacific Standard Time". */
+  nameAt(timeMs: number): string
+}
 
 /** The latest time that a Date can hold. */
 export const maxDateMs = 8.64e15
@@ -29,12 +39,18 @@ const lastDateMs = Date.UTC(10_000, 0)
 const revisionForm = /^(?:revision |rev\.? ?|r|#)?(\d+|[1-9]\d{0,2}(?:,\d{3})+)$/i
 /** With an `@` as `date` takes it, or with an offset as git prints it. */
 const unixTime = /^(?:@(\d+(?:\.\d+)?)|(\d{9,10}) [+-]\d{4})$/
-const durationPart = /(\d+(?:\.\d+)?|an?(?= ))[ .]?([a-z]+)(?:,? and |, |[ .]|(?=\d)|$)/giy
+const durationPart = /(\d+(?:\.\d+)?)[ .]?([a-z]+)(?:, |[ .]|(?=\d)|$)/giy
 const forms =
   'use a duration ago (15m, 2 hours ago), a local time (2026-03-01 14:30, yesterday 9:00), ' +
   'RFC 3339 (2026-03-01T14:30:00Z) or a revision'
 
-const systemZone: TimeZone = (timeMs) => -new Date(timeMs).getTimezoneOffset() * minuteMs
+const systemZone: TimeZone = {
+  offsetAt: (timeMs) => -new Date(timeMs).getTimezoneOffset() * minuteMs,
+  nameAt: (timeMs) =>
+    new Intl.DateTimeFormat('en-US', { timeZoneName: 'long' })
+      .formatToParts(timeMs)
+      .find(({ type }) => type === 'timeZoneName')?.value ?? '',
+}
 
 /**
  * Parses a revision, a duration before `nowMs`, or a date and time, by default in `zone`. Throws a
@@ -64,7 +80,7 @@ export function parsePointInTime(input: string, nowMs: number, zone = systemZone
 
 /** Formats a time as RFC 3339 with milliseconds and the offset of `zone`. */
 export function formatLocalTime(timeMs: number, zone = systemZone): string {
-  const offsetMs = zone(timeMs)
+  const offsetMs = zone.offsetAt(timeMs)
   return new Date(timeMs + offsetMs).toISOString().slice(0, -1) + formatOffset(offsetMs)
 }
 
@@ -76,7 +92,7 @@ function formatOffset(offsetMs: number): string {
 /** Returns undefined if the text is not a duration. */
 function durationMs(text: string, reject: Reject): number | undefined {
   if (/^now$/i.test(text)) return 0
-  const parts = text.replace(/^(?:now ?)?- ?|[ .]ago$/i, '')
+  const parts = text.replace(/[ .]ago$/i, '')
   let total = 0
   let length = 0
   for (const [part, count = '', unit = ''] of parts.matchAll(durationPart)) {
@@ -85,24 +101,21 @@ function durationMs(text: string, reject: Reject): number | undefined {
     }
     const ms = unitMs.get(unit.toLowerCase())
     if (ms === undefined) return undefined
-    total += (/^a/i.test(count) ? 1 : Number(count)) * ms
+    total += Number(count) * ms
     length += part.length
   }
   return length > 0 && length === parts.length ? Math.round(total) : undefined
 }
 
 function instantOf(written: WrittenDate, nowMs: number, zone: TimeZone, reject: Reject): number {
-  const { day = 0, weekday, time, offsets } = written
+  const { day = 0, weekday, time, offset } = written
   const offsetAt = (wallMs: number): number => {
-    if (offsets === undefined) return localOffset(wallMs, zone, reject)
-    const possible = offsets.map((minutes) => minutes * minuteMs)
-    // Of the zones with this name, the user means their own.
-    const own = possible.find(
-      (offsetMs) => possible.length === 1 || zone(wallMs - offsetMs) === offsetMs,
-    )
-    return own ?? reject('several time zones have this name; use a UTC offset, such as +01:00')
+    if (offset === undefined) return localOffset(wallMs, zone, reject)
+    return typeof offset === 'number' ? offset * minuteMs : ownOffset(offset, wallMs, zone, reject)
   }
-  const today = new Date(nowMs + (offsets === undefined ? zone(nowMs) : offsetAt(nowMs)))
+  const today = new Date(
+    nowMs + (typeof offset === 'number' ? offset * minuteMs : zone.offsetAt(nowMs)),
+  )
   const dayStartMs =
     typeof day === 'number'
       ? today.setUTCHours(0, 0, 0, 0) + day * dayMs
@@ -123,6 +136,19 @@ function instantOf(written: WrittenDate, nowMs: number, zone: TimeZone, reject: 
   return timeMs
 }
 
+/**
+ * Of the zones that share an abbreviation, only the local one can be meant. An equal offset is not
+ * enough: New York has the offset of Cuba's CST, and Singapore that of the Philippines' PST.
+ */
+function ownOffset(meanings: ZoneMeanings, wallMs: number, zone: TimeZone, reject: Reject): number {
+  for (const [name, hours] of Object.entries(meanings)) {
+    const offsetMs = hours * 60 * minuteMs
+    const timeMs = wallMs - offsetMs
+    if (zone.offsetAt(timeMs) === offsetMs && zone.nameAt(timeMs).startsWith(name)) return offsetMs
+  }
+  return reject('several time zones have this name; use a UTC offset, such as +01:00')
+}
+
 /** A date without a year, as in syslog, is the latest one up to `today`. */
 function startOf({ year, month, day }: WrittenDay, today: Date, reject: Reject): number {
   const isPast = (month - 1 - today.getUTCMonth() || day - today.getUTCDate()) <= 0
@@ -134,8 +160,8 @@ function startOf({ year, month, day }: WrittenDay, today: Date, reject: Reject):
 
 /** Finds the one offset at which clocks in `zone` showed `wallMs`. */
 function localOffset(wallMs: number, zone: TimeZone, reject: Reject): number {
-  const nearby = new Set([zone(wallMs - dayMs), zone(wallMs), zone(wallMs + dayMs)])
-  const fitting = [...nearby].filter((offsetMs) => zone(wallMs - offsetMs) === offsetMs)
+  const nearby = new Set([-dayMs, 0, dayMs].map((shiftMs) => zone.offsetAt(wallMs + shiftMs)))
+  const fitting = [...nearby].filter((offsetMs) => zone.offsetAt(wallMs - offsetMs) === offsetMs)
   if (fitting.length > 1) {
     const offsets = fitting.map(formatOffset).join(' or ')
     return reject(`this local time occurs twice because clocks go back; add ${offsets}`)

@@ -8,9 +8,12 @@ export interface WrittenDate {
   /** From 0 for Sunday. */
   readonly weekday: number | undefined
   readonly time: WrittenTime
-  /** The minutes ahead of UTC that the offset or zone name can stand for. Undefined for local time. */
-  readonly offsets: readonly number[] | undefined
+  /** Minutes ahead of UTC, or the meanings of an ambiguous abbreviation. Undefined for local time. */
+  readonly offset: number | ZoneMeanings | undefined
 }
+
+/** Hours ahead of UTC, by the first word of the zone's English name. */
+export type ZoneMeanings = Readonly<Record<string, number>>
 
 export interface WrittenDay {
   readonly year: number | undefined
@@ -30,35 +33,18 @@ const months =
   'january february march april may june july august september october november december'.split(' ')
 const weekdays = 'sunday monday tuesday wednesday thursday friday saturday'.split(' ')
 
-/** The hours ahead of UTC for the zone names that `date` prints. Some stand for several zones. */
-const zoneHours = new Map<string, readonly number[]>(
+/** The hours ahead of UTC for the abbreviations that `date` prints. */
+const zoneHours = new Map<string, number | ZoneMeanings>(
   Object.entries({
-    ...Object.fromEntries(['z', 'ut', 'utc', 'gmt', 'wet'].map((name) => [name, [0]])),
-    ...Object.fromEntries(['west', 'bst', 'cet', 'wat'].map((name) => [name, [1]])),
-    ...Object.fromEntries(['cest', 'eet', 'cat', 'sast'].map((name) => [name, [2]])),
-    ...Object.fromEntries(['eest', 'msk', 'eat', 'idt'].map((name) => [name, [3]])),
-    pkt: [5],
-    ist: [5.5, 1, 2],
-    wib: [7],
-    hkt: [8],
-    awst: [8],
-    jst: [9],
-    kst: [9],
-    acst: [9.5],
-    aest: [10],
-    acdt: [10.5],
-    aedt: [11],
-    nzst: [12],
-    nzdt: [13],
-    edt: [-4],
-    est: [-5],
-    cdt: [-5],
-    cst: [-6, 8, -5],
-    mdt: [-6],
-    mst: [-7],
-    pdt: [-7],
-    pst: [-8],
-    hst: [-10],
+    ...{ z: 0, ut: 0, utc: 0, gmt: 0, wet: 0, west: 1, cet: 1, cest: 2, eet: 2, eest: 3, msk: 3 },
+    ...{ wat: 1, cat: 2, sast: 2, eat: 3, idt: 3, pkt: 5, wib: 7, hkt: 8, jst: 9, kst: 9 },
+    ...{ awst: 8, acst: 9.5, aest: 10, acdt: 10.5, aedt: 11, nzst: 12, nzdt: 13 },
+    ...{ edt: -4, est: -5, mdt: -6, mst: -7, pdt: -7, hst: -10 },
+    bst: { British: 1, Bangladesh: 6 },
+    cdt: { Central: -5, Cuba: -4 },
+    cst: { Central: -6, Cuba: -5, China: 8, Taipei: 8, Taiwan: 8 },
+    ist: { India: 5.5, Irish: 1, Israel: 2 },
+    pst: { Pacific: -8, Philippine: 8 },
   }),
 )
 
@@ -67,8 +53,9 @@ const timeOfDay =
 const utcOffset = /(?<= )(?:utc|gmt)?([+-])(\d{1,2})(?::?(\d\d))?(?= )/
 
 /**
- * Reads the forms that people type and that `date`, git and logs print, in English. Every character
- * must be accounted for, so that no part of the input is silently ignored.
+ * Reads the forms in docs/guides/history.md. Every character must be accounted for, so that no part
+ * of the input is silently ignored. No library does that: chrono-node and any-date-parser drop offsets
+ * and guess at ambiguous dates, and Luxon's standard formats lack those of `date` and git.
  */
 export function readDate(input: string, reject: Reject): WrittenDate {
   let rest = ` ${separated(input.toLowerCase())} `
@@ -87,12 +74,13 @@ export function readDate(input: string, reject: Reject): WrittenDate {
   const weekday = takeWord((word) => indexOfName(weekdays, word) >= 0)
   const zone = takeWord((word) => zoneHours.has(word))
   if (words.length === 0 && (time === undefined || weekday !== undefined)) return reject()
-  const named = zone === undefined ? undefined : zoneHours.get(zone)?.map((hours) => hours * 60)
+  const hours = zoneHours.get(zone ?? '')
+  const named = typeof hours === 'number' ? hours * 60 : hours
   return {
     day: words.length === 0 ? undefined : dayOf(words.join(' '), reject),
     weekday: weekday === undefined ? undefined : indexOfName(weekdays, weekday),
     time: timeOf(time ?? [], reject),
-    offsets: offset === undefined ? named : [minutesOf(offset, reject)],
+    offset: offset === undefined ? named : minutesOf(offset, reject),
   }
 }
 
@@ -104,7 +92,6 @@ function separated(text: string): string {
     .replace(/ m=[+-][\d.]+$/, '')
     .replace(/^(\d{4})(\d\d)(\d\d)t(\d\d)(\d\d)(\d\d)/, '$1-$2-$3 $4:$5:$6')
     .replace(/(?<=\d)[t_](?=\d)|(?<=\/\d{4}):/, ' ')
-    .replace(/\bnoon\b/, '12:00')
 }
 
 /** A name can be cut to three letters or more. */
@@ -143,10 +130,9 @@ function dayOf(text: string, reject: Reject): WrittenDay | number {
     }
     return { year: Number(yearLast[4]), month: low, day: high }
   }
-  const plain = text.replace(/(?<=\d)(?:st|nd|rd|th)\b/, '')
   const { groups } =
-    /^(?<day>\d\d?)[-/ ](?<name>[a-z.]+)(?:[-/ ](?<year>\d{4}))?$/.exec(plain) ??
-    /^(?<name>[a-z.]+) (?<day>\d\d?)(?: (?<year>\d{4}))?$/.exec(plain) ??
+    /^(?<day>\d\d?)[-/ ](?<name>[a-z.]+)(?:[-/ ](?<year>\d{4}))?$/.exec(text) ??
+    /^(?<name>[a-z.]+) (?<day>\d\d?)(?: (?<year>\d{4}))?$/.exec(text) ??
     reject()
   const index = indexOfName(months, groups?.name ?? '')
   if (index < 0) reject()
