@@ -69,6 +69,10 @@ export class S3Target implements Target {
     return Key === '' ? `s3://${Bucket}` : `s3://${Bucket}/${Key}`
   }
 
+  /**
+   * Uploads the parts itself. @aws-sdk/lib-storage would be a second package for users to install, and
+   * it neither cancels a request in flight nor repeats one with rotated credentials.
+   */
   async put(
     name: string,
     contents: Uint8Array | AsyncIterable<Uint8Array>,

@@ -1,6 +1,7 @@
 // With Type=notify, systemd accepts READY=1 only from the main process, over a Unix datagram
 // socket. Node cannot create such a socket but can write to one, so a short-lived Python process
-// connects it and passes the descriptor back.
+// connects it and passes the descriptor back. The sd-notify package would need a compiler at
+// installation, and systemd-notify alone fails in a unit without NotifyAccess=all, such as etcd's.
 import { execFile, spawn } from 'node:child_process'
 import { readdirSync, readlinkSync, writeSync } from 'node:fs'
 import { promisify } from 'node:util'

@@ -1,5 +1,6 @@
-import { readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs'
+import { readlinkSync, realpathSync, statSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
+import { listProcessIds, readProcessFile } from '../../../system/proc-files.js'
 import type { InvocationSources } from '../../parsing/command-line.js'
 import { definitionsOf } from '../../parsing/subcommands.js'
 
@@ -16,9 +17,9 @@ export interface MemberProcess extends Pick<InvocationSources, 'words' | 'enviro
 export function findMemberProcesses(script: string, proc = '/proc'): MemberProcess[] {
   const ownScript = realpathSync(script)
   const ownMounts = attempt(() => readlinkSync(`${proc}/self/ns/mnt`))
-  const pids = attempt(() => readdirSync(proc))?.filter((name) => /^\d+$/.test(name)) ?? []
-  return pids.flatMap((pid) => {
-    const [program = '', ...args] = readStrings(`${proc}/${pid}/cmdline`) ?? []
+  return listProcessIds(proc).flatMap((pid) => {
+    const readStrings = (name: string) => readProcessFile(pid, name, proc)?.split('\0').slice(0, -1)
+    const [program = '', ...args] = readStrings('cmdline') ?? []
     // An init process such as tini has the same arguments.
     if (!/^(node|bun|deno)/.test(basename(program))) return []
     // Of another user's process, only the arguments are readable. Assume that the rest is like ours.
@@ -31,19 +32,15 @@ export function findMemberProcesses(script: string, proc = '/proc'): MemberProce
     )
     const words = args.slice(at + 1)
     if (at < 0 || definitionsOf(words).length > 0) return []
-    const variables = readStrings(`${proc}/${pid}/environ`)?.map((each) => each.split(/=(.*)/s, 2))
+    const variables = readStrings('environ')?.map((each) => each.split(/=(.*)/s, 2))
     const environment = variables === undefined ? process.env : Object.fromEntries(variables)
-    return [{ pid, words, environment, workingDirectory }]
+    return [{ pid: String(pid), words, environment, workingDirectory }]
   })
 }
 
 function isOwnRoot(path: string): boolean {
   const [own, other] = [statSync('/'), statSync(path)]
   return own.dev === other.dev && own.ino === other.ino
-}
-
-function readStrings(path: string): string[] | undefined {
-  return attempt(() => readFileSync(path, 'utf8').split('\0').slice(0, -1))
 }
 
 /** A process can exit at any time. */

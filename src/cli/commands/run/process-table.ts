@@ -1,7 +1,8 @@
 // Lists processes from Linux's /proc, and elsewhere with ps. On Windows, none is found.
 
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
+import { readlinkSync } from 'node:fs'
+import { listProcessIds, readProcessFile } from '../../../system/proc-files.js'
 
 export interface ProcessStatus {
   readonly pid: number
@@ -29,8 +30,7 @@ export function isForeground(pid: number): boolean {
 function listFromProc(): ProcessStatus[] {
   // The /proc of another PID namespace has IDs that mean other processes here.
   if (readlinkSync('/proc/self') !== `${process.pid}`) return []
-  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
-  return pids.flatMap((pid) => {
+  return listProcessIds().flatMap((pid) => {
     const fields = statFields(pid)
     const [state = 'Z', parent] = fields
     return state === 'Z' ? [] : { pid, parent: Number(parent), startTime: fields[19] ?? '' }
@@ -38,13 +38,9 @@ function listFromProc(): ProcessStatus[] {
 }
 
 function statFields(pid: number): string[] {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, 'latin1')
-    // The fields follow the program's name, which can contain anything.
-    return text.slice(text.lastIndexOf(')') + 2).split(' ')
-  } catch {
-    return []
-  }
+  const text = readProcessFile(pid, 'stat')
+  // The fields follow the program's name, which can contain anything.
+  return text?.slice(text.lastIndexOf(')') + 2).split(' ') ?? []
 }
 
 function listFromPs(): ProcessStatus[] {
