@@ -55,8 +55,8 @@ The file is YAML or JSON, and is read as etcd reads it:
 - Booleans can be \`yes\`, \`no\`, \`on\` or \`off\`, and integers can be written like \`8e+09\`. Anchors
   and merge keys work.
 
-It can be saved as UTF-8, UTF-16 or UTF-32, with any line endings, and indented with tabs. In other
-encodings, only comments can contain non-ASCII characters. A file that has keys but no known one is
+It can be saved as UTF-8, or as UTF-16 with a byte order mark, with any line endings, and indented
+with tabs. A file in another encoding is rejected. A file that has keys but no known one is also
 rejected.`
 
 /** Renders the flag reference from the same definitions as `--help`. */

@@ -1,7 +1,7 @@
 import { reservedPrefix } from '../domain/keys/reserved-prefix.js'
 import type { Dump } from './dump-entries.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
-import { readDetected } from './format-detection.js'
+import { formatOfName, readDetected } from './format-detection.js'
 import { type ImportFormat, readAs, sourceOf } from './import-formats.js'
 import { describeProblems } from './keys/index.js'
 import { endsInName } from './neighbors.js'
@@ -45,7 +45,7 @@ export async function readImportFile(
   options: ImportOptions = {},
 ): Promise<ImportFile> {
   const { name = '', format, document, prefix, typed } = options
-  const source = sourceOf(bytes, document, typed)
+  const source = sourceOf(bytes, format ?? formatOfName(name), document, typed)
   const reading = await (format ? readAs(format, source) : readDetected(name, source))
   const file =
     'isPartial' in reading ? placeDump(reading, prefix) : placeRelative(reading.entries, prefix)

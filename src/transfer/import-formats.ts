@@ -1,12 +1,11 @@
 // Decodes a file and reads it in a given format.
 
-import { decodeText, isValidUnicode, undecodable } from '../base/encoding/text-decoding.js'
+import { decodeText, encodingOf, markBytes, withLineFeeds } from '../base/encoding/text-decoding.js'
 import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
 import { type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { nestedEntries, plainValue } from './nested-entries.js'
 import type { Tree } from './tree.js'
-import { fromText } from './utf8.js'
 
 export const formatNames = {
   json: 'JSON',
@@ -24,8 +23,9 @@ export function isImportFormat(name: string): name is ImportFormat {
 
 export interface Source {
   readonly bytes: Uint8Array
-  /** Invalid bytes are still in it, as {@link undecodable}. */
   readonly text: string
+  /** About how the bytes were decoded. */
+  readonly warnings: readonly string[]
   /** The first line that is neither blank nor a `#` comment, without its indentation. */
   readonly firstLine: string
   readonly document: number | undefined
@@ -38,17 +38,51 @@ export type Reading =
   | { readonly entries: Iterable<FileEntry>; readonly warnings?: readonly string[] }
   | Dump
 
-export function sourceOf(bytes: Uint8Array, document?: number, typed = false): Source {
+/** @param format the file's format, if it is known before the content is read */
+export function sourceOf(
+  bytes: Uint8Array,
+  format?: ImportFormat,
+  document?: number,
+  typed = false,
+): Source {
   checkSize(bytes, importLimits.bytes, '; split it')
-  let text: string
-  try {
-    text = decodeText(bytes)
-  } catch (error) {
-    throw new ImportError((error as Error).message)
-  }
+  const { text, warnings } = decodeFile(bytes, format)
   const firstLine = /^[^\S\n\u2028\u2029]*([^\s#].*)/m.exec(text)?.[1]
   if (firstLine === undefined) throw new ImportError('the file is empty')
-  return { bytes, text, firstLine, document, typed }
+  return { bytes, text, warnings, firstLine, document, typed }
+}
+
+type Decoded = Pick<Source, 'text' | 'warnings'>
+
+function decodeFile(bytes: Uint8Array, format: ImportFormat | undefined): Decoded {
+  try {
+    return { text: decodeText(bytes), warnings: [] }
+  } catch (error) {
+    const isLatin1 = format === 'properties' && encodingOf(bytes) === 'UTF-8' && !bytes.includes(0)
+    if (isLatin1) return decodeLatin1(bytes)
+    throw new ImportError((error as Error).message)
+  }
+}
+
+/** Java's rule for a .properties file that is not UTF-8. */
+function decodeLatin1(bytes: Uint8Array): Decoded {
+  // To TextDecoder, this encoding's name means Windows-1252.
+  let latin1 = ''
+  for (let at = 0; at < bytes.length; at += 8192) {
+    latin1 += String.fromCharCode(...bytes.subarray(at, at + 8192))
+  }
+  const text = withLineFeeds(latin1)
+  const data = text.replace(/(?<!\\\n)^[ \t\f]*[#!].*/gm, '')
+  // Control characters and UTF-8 sequences reveal another or a mixed encoding.
+  const foreign = data.startsWith(markBytes) ? 0 : data.search(/[\x80-\x9f]|[\xc2\xc3][\xa0-\xbf]/)
+  if (foreign >= 0) {
+    const problem = 'the file is neither UTF-8 nor ISO 8859-1; save it with the UTF-8 encoding'
+    throw new ImportError(problem, lineAt(data, foreign))
+  }
+  const first = data.search(/[\xa0-\xff]/)
+  if (first < 0) return { text, warnings: [] }
+  const warning = `line ${lineAt(data, first)} is not UTF-8, so the file is read as ISO 8859-1, as in Java`
+  return { text, warnings: [warning] }
 }
 
 export async function readAs(format: ImportFormat, source: Source): Promise<Reading> {
@@ -57,11 +91,11 @@ export async function readAs(format: ImportFormat, source: Source): Promise<Read
     throw new ImportError(`there is no document ${document}: only YAML files have several`)
   }
   if (format === 'properties') {
-    const reading = await readProperties(source)
-    return { ...reading, entries: textEntries(reading.entries, source) }
+    if (isXml(source)) throw unsupported('XML')
+    const { entries, warnings } = (await import('./properties-file.js')).parseProperties(text)
+    return { entries: textEntries(entries, source), warnings: [...source.warnings, ...warnings] }
   }
-  if (format === 'env')
-    return { entries: textEntries(envEntries(decodedText(source), source.bytes), source) }
+  if (format === 'env') return { entries: textEntries(envEntries(text, source.bytes), source) }
   const root = await readTree(format, source)
   const dump = readDump(root, () => lineAt(text, text.length - 1))
   if (dump !== undefined) return dump
@@ -91,8 +125,7 @@ export async function readDocument(bytes: Uint8Array, name: string): Promise<unk
 }
 
 async function readTree(format: 'json' | 'yaml' | 'toml', source: Source): Promise<Tree> {
-  const { bytes } = source
-  const text = decodedText(source)
+  const { bytes, text } = source
   let root: Tree | undefined
   if (format === 'json') root = (await import('./json-tree.js')).parseJsonTree(text)
   else if (format === 'toml') {
@@ -106,33 +139,6 @@ async function readTree(format: 'json' | 'yaml' | 'toml', source: Source): Promi
   return root
 }
 
-function decodedText(source: Source): string {
-  const { text } = source
-  if (isDecoded(source)) return text
-  throw encodingError(lineAt(text, text.indexOf(undecodable)))
-}
-
-/** Falls back from UTF-8 to ISO 8859-1, as Java's resource bundles do. */
-async function readProperties(source: Source): Promise<Reading> {
-  if (isXml(source)) throw unsupported('XML')
-  const { parseProperties } = await import('./properties-file.js')
-  const unicode = parseProperties(source.text)
-  if (isDecoded(source)) return unicode
-  const mark = fromText(undecodable)
-  const invalid = unicode.entries.find(({ key, value }) => (key + value).includes(mark))
-  if (invalid === undefined) return unicode
-  let latin1 = ''
-  for (let at = 0; at < source.bytes.length; at += 8192) {
-    latin1 += String.fromCharCode(...source.bytes.subarray(at, at + 8192))
-  }
-  // These bytes are control characters in ISO 8859-1, so they reveal another or a mixed encoding.
-  const isOther = /[\0\x80-\x9f]|[\xc2\xc3][\xa0-\xbf]|^\xef\xbb\xbf/.test(latin1)
-  if (isOther) throw encodingError(invalid.line)
-  const { entries, warnings } = parseProperties(latin1.replace(/\r\n?/g, '\n'))
-  const warning = `line ${invalid.line} is not UTF-8, so the file is read as ISO 8859-1, as in Java`
-  return { entries, warnings: [warning, ...warnings] }
-}
-
 export function isXml({ firstLine }: Source): boolean {
   return /^<(?:\?xml|!--|!DOCTYPE|[\w:.-]+(?:\/?>(?!:\s)|\s+[\w:.-]+=|\s*$))/i.test(firstLine)
 }
@@ -140,14 +146,6 @@ export function isXml({ firstLine }: Source): boolean {
 export function unsupported(format: string): ImportError {
   const names = Object.values(formatNames).join(', ')
   return new ImportError(`${format} is not supported; convert the file to one of: ${names}`)
-}
-
-function isDecoded({ text, bytes }: Source): boolean {
-  return !text.includes(undecodable) || isValidUnicode(bytes)
-}
-
-function encodingError(line: number): ImportError {
-  return new ImportError('invalid character encoding; save the file as UTF-8', line)
 }
 
 function checkSize({ length }: Uint8Array, limit: number, advice: string): void {

@@ -170,6 +170,7 @@ const portable = [
   'src/domain/keys/topic-names.ts',
   'src/domain/keys/reserved-prefix.ts',
   'src/base/encoding/byte-string.ts',
+  'src/base/encoding/text-decoding.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',
   'src/base/encoding/quoting.ts',

@@ -104,11 +104,7 @@ test.each([
     JSON.stringify({ ['k'.repeat(16_000)]: { ...Array(101).fill(1) } }),
     '100 keys longer than',
   ],
-  [
-    'a legacy code page',
-    Buffer.from('A=1\nB=café', 'latin1'),
-    'line 2: invalid character encoding',
-  ],
+  ['a legacy code page', Buffer.from('A=1\nB=café', 'latin1'), 'line 2 is not valid UTF-8'],
 ])('rejects %s', async (_, content, problem) => {
   await expect(read(content)).rejects.toThrow(problem)
 })

@@ -1,5 +1,7 @@
 // Guesses which values are secrets, to keep them off screens. The web UI shares this module.
 
+import { markBytes } from '../../base/encoding/text-decoding.js'
+
 /** Replaces a secret of any length. */
 export const secretMask = '********'
 
@@ -224,8 +226,11 @@ function findSecrets(key: string, value: string): Span[] {
   }))
 }
 
+/** Matches text, where `\s` includes the byte order mark, and byte strings. */
+const jsonStart = new RegExp(String.raw`^(?:${markBytes})?\s*(?:\{|\[\s*[^\sa-zA-Z])`)
+
 function secretsInText(key: string, value: string): Span[] {
-  const isJson = /^(?:\ufeff|\xef\xbb\xbf)?\s*(?:\{|\[\s*[^\sa-zA-Z])/.test(value)
+  const isJson = jsonStart.test(value)
   const found = [
     ...(isJson ? [...jsonSecrets(key, value), ...jsonPairSecrets(value)] : settingSecrets(value)),
     ...parameterSecrets(value, isJson),

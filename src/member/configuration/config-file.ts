@@ -65,7 +65,7 @@ const topLevel: Section = new Map<string, string | Section>([
   ],
 ])
 
-/** Reads a configuration file from disk, in any Unicode encoding. */
+/** Reads a configuration file from disk. */
 export function readConfigText(path: string): string {
   return readTextFile(path, maxFileBytes)
 }

@@ -1,6 +1,7 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
+import { decodeLossy } from '../../base/encoding/text-decoding.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { ObservedCa } from '../../domain/problems/observation.js'
@@ -143,7 +144,7 @@ export class Credentials {
   }
 
   #readIdentity(certificate: CredentialFile, key: CredentialFile): { cert: Buffer; key: Buffer } {
-    const cert = readFile(certificate)
+    const cert = readPem(certificate)
     const shown = parsed(certificate, 'is not a PEM certificate', toCertificate)
     const privateKey = parsed(key, 'is not an unencrypted PEM private key', createPrivateKey)
     if (!shown.checkPrivateKey(privateKey)) {
@@ -157,7 +158,7 @@ export class Credentials {
     if (new Date(shown.validTo).getTime() < Date.now()) {
       this.#logger.warn('the TLS certificate has expired', fields)
     } else this.#logger.info('loaded TLS certificate', fields)
-    return { cert, key: readFile(key) }
+    return { cert, key: readPem(key) }
   }
 
   /** Changes whenever a file is modified or replaced. */
@@ -204,7 +205,7 @@ function readRevocations(file: CredentialFile): RevokedSerialNumbers {
 
 function readAuthorities(file: CredentialFile, previous: LoadedCredentials | undefined): Buffer {
   parsed(file, 'contains no PEM certificate', toCertificate)
-  const bytes = readFile(file)
+  const bytes = readPem(file)
   // OpenSSL ignores a damaged certificate and all after it, which would remove those CAs.
   if (previous && isIntact(String(previous.context.ca)) && !isIntact(String(bytes))) {
     throw unusable(file, 'contains an incomplete or malformed certificate')
@@ -214,8 +215,7 @@ function readAuthorities(file: CredentialFile, previous: LoadedCredentials | und
 
 function isIntact(pem: string): boolean {
   return (
-    parsable(Buffer.from(pem)).length ===
-    (pem.match(/^\uFEFF?-----BEGIN CERTIFICATE-/gm)?.length ?? 0)
+    parsable(Buffer.from(pem)).length === (pem.match(/^-----BEGIN CERTIFICATE-/gm)?.length ?? 0)
   )
 }
 
@@ -224,12 +224,18 @@ function toCertificate(bytes: Buffer): X509Certificate {
 }
 
 function parsed<T>(file: CredentialFile, problem: string, parse: (bytes: Buffer) => T): T {
-  const bytes = readFile(file)
+  const bytes = readPem(file)
   try {
     return parse(bytes)
   } catch (error) {
-    throw unusable(file, problem, error)
+    const hint = bytes.includes(0) ? '; convert DER to PEM, and UTF-16 or UTF-32 to UTF-8' : ''
+    throw unusable(file, problem + hint, error)
   }
+}
+
+/** Returns the file as UTF-8 without byte order marks. */
+function readPem(file: CredentialFile): Buffer {
+  return Buffer.from(decodeLossy(readFile(file)))
 }
 
 function readFile(file: CredentialFile, maxBytes = Infinity): Buffer {

@@ -3,6 +3,7 @@
 // is verified again, in full, against each CA that really signed a part of it.
 import { X509Certificate } from 'node:crypto'
 import type { SecureContextOptions, TLSSocket } from 'node:tls'
+import { decodeLossy } from '../../base/encoding/text-decoding.js'
 import { chainOf, peerCertificateOf } from './certificate-fields.js'
 import { trusting } from './trust.js'
 import { handleOf, type Presenter, verifyChain } from './verify-chain.js'
@@ -11,7 +12,7 @@ import { handleOf, type Presenter, verifyChain } from './verify-chain.js'
 export const maxChainLength = 10
 const maxIssuers = 4
 
-const pemCertificate = /^\uFEFF?(-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----)/gm
+const pemCertificate = /^-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gm
 const parsedFiles = new WeakMap<object, readonly X509Certificate[]>()
 
 /** Returns the code of the error in a client's chain, or undefined if the chain is trusted. */
@@ -89,9 +90,10 @@ export function vouchesFor(authority: X509Certificate, certificate: X509Certific
 
 export function authoritiesIn(ca: SecureContextOptions['ca']): readonly X509Certificate[] {
   const parse = (): X509Certificate[] =>
-    [...[ca ?? []].flat().join('\n').matchAll(pemCertificate)].map(
-      ([, pem = '']) => new X509Certificate(pem),
-    )
+    [ca ?? []]
+      .flat()
+      .flatMap((file) => decodeLossy(Buffer.from(file)).match(pemCertificate) ?? [])
+      .map((pem) => new X509Certificate(pem))
   if (typeof ca !== 'object') return parse()
   const authorities = parsedFiles.get(ca) ?? parse()
   parsedFiles.set(ca, authorities)

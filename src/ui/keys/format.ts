@@ -1,3 +1,5 @@
+import { splitMark, withLineFeeds } from '../../base/encoding/text-decoding.js'
+
 export type Language = 'json' | 'yaml' | 'text'
 
 /** Guesses a value's language. */
@@ -10,7 +12,7 @@ export function languageOf(text: string): Language {
 
 /** Removes a byte order mark and converts line ends to LF. */
 export function bareText(text: string): string {
-  return text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n')
+  return withLineFeeds(splitMark(text).body)
 }
 
 export function jsonError(text: string): string | undefined {
@@ -36,7 +38,6 @@ export function tidied(text: string): string | undefined {
   const body = JSON.stringify(JSON.parse(outline), null, 2)
     .replaceAll('\n', /\r\n?|\n/.exec(text)?.[0] ?? '\n')
     .replace(/"#(\d+)"/g, (_, index) => tokens[index] ?? '')
-  const tidy =
-    (text.startsWith('\ufeff') ? '\ufeff' : '') + body + text.slice(text.trimEnd().length)
+  const tidy = splitMark(text).mark + body + text.slice(text.trimEnd().length)
   return tidy === text ? undefined : tidy
 }

@@ -7,6 +7,7 @@ import {
   type Transaction,
   type TransactionSpec,
 } from '@codemirror/state'
+import { splitMark } from '../../base/encoding/text-decoding.js'
 
 /** What CodeMirror's document, a list of lines, does not hold. */
 interface Layout {
@@ -19,7 +20,7 @@ interface Layout {
 }
 
 function split(text: string): { doc: string; layout: Layout } {
-  const mark = text.length > 1 && text.startsWith('\ufeff') ? '\ufeff' : ''
+  const mark = text.length > 1 ? splitMark(text).mark : ''
   const ends: readonly string[] = text.match(/\r\n?|\n/g) ?? []
   const count = (kind: string) => ends.filter((end) => end === kind).length
   const usualEnd = ['\n', '\r\n', '\r'].reduce((a, b) => (count(b) > count(a) ? b : a))

@@ -110,7 +110,6 @@ test.each([
   ['etcd:\n  name: a', 'contains no known setting; its first key is etcd'],
   ['ETCD_NAME=a\nETCD_DATA_DIR=/d', 'must contain settings of the form "name: value"'],
   ['---\n---\nname: a', 'only the first YAML document is read'],
-  ['name: a\ndata-dir: /caf\ufffd', 'line 2 is not valid UTF-8'],
   ['name: a\ndata-dir:/d\nui: true', 'invalid YAML'],
   ['name:\n  data-dir: /d', 'name in etcd.yaml: must be a single value'],
   ['peer-cert-allowed-cn: [{ a: b }]', 'must be a list of values'],

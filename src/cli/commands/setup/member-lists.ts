@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import * as v from 'valibot'
 import { publishFile } from '../../../base/disk/publish-file.js'
-import { decodeText } from '../../../base/encoding/text-decoding.js'
+import { decodeText, encodingOf } from '../../../base/encoding/text-decoding.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import {
   readConfigFile,
@@ -117,8 +117,8 @@ export function withMemberList(file: Buffer, list: string): Buffer {
   const old = listIn(file)
   if (old.join() === list) return file
   if (old.length === 0) throw new Error('it has no initial-cluster string')
-  // Latin-1 preserves the bytes of every encoding that extends ASCII.
-  const encoding = file.includes(0) ? 'utf16le' : 'latin1'
+  // Unlike decodeText, a Buffer keeps the byte order mark and the line ends.
+  const encoding = encodingOf(file) === 'UTF-8' ? 'utf8' : 'utf16le'
   const text = file.toString(encoding)
   const pattern = old.map((item) => item.replace(/\W/g, '\\$&')).join('[\\s,\\\\]+')
   for (const { index, 0: found } of text.matchAll(new RegExp(pattern, 'g'))) {

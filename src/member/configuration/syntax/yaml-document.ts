@@ -3,7 +3,6 @@
 import { createRequire } from 'node:module'
 import type { Document, LineCounter } from 'yaml'
 import { excerpt } from '../../../base/encoding/quoting.js'
-import { undecodable } from '../../../base/encoding/text-decoding.js'
 
 /** Scalars keep their source text, so that `007` and `no` can be names. Null is a missing value. */
 export type YamlValue = string | null | readonly YamlValue[] | YamlMap
@@ -90,9 +89,6 @@ function keepSourceText(document: Document, lineCounter: LineCounter): string[] 
       }
     },
     Scalar(_, node) {
-      if (node.source?.includes(undecodable)) {
-        throw new Error(`line ${lineOf(node)} is not valid UTF-8; save the file as UTF-8`)
-      }
       // The value of a merge key is a symbol.
       if (node.value === null || typeof node.value === 'symbol') return
       const text = node.source ?? String(node.value)

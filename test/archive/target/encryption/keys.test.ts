@@ -18,7 +18,6 @@ const reveals = (value: unknown) =>
 test.each([
   ['CRLF and a BOM', `\ufeff${text.replaceAll('\n', '\r\n')}`],
   ['UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le')],
-  ['a Latin-1 comment', Buffer.from(`# Schlüssel\n${text}`, 'latin1')],
   ['indentation', text.replaceAll('\n', ' \n\n\t')],
   ['no line break between two files', oldKey.trim() + newKey],
   ['a repeated key', text + oldKey],
@@ -29,6 +28,7 @@ test.each([
 test.each([
   ['no line that starts', '# nothing\n'],
   ['line 3 is a recipient', oldKey + keys.recipients[0]],
+  ['line 1 is not valid UTF-8', Buffer.from(`# Schlüssel\n${text}`, 'latin1')],
   ['SSH or PEM', '-----BEGIN OPENSSH PRIVATE KEY-----\n'],
   ['passphrase', 'age-encryption.org/v1\n-> scrypt \0'],
   ['passphrase', '-----BEGIN AGE ENCRYPTED FILE-----\n'],

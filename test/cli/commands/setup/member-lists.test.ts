@@ -8,7 +8,6 @@ test.each<[string, string, BufferEncoding?, string?]>([
   ['CRLF and a BOM', '\ufeffinitial-cluster: LIST\r\nname: a\r\n'],
   ['CR and no final line break', 'name: a\rinitial-cluster: LIST'],
   ['comments', `# initial-cluster: ${old}\ninitial-cluster:   LIST  # café\n`],
-  ['a legacy code page', '# café\ninitial-cluster: LIST\n', 'latin1'],
   ['UTF-16', '\ufeffinitial-cluster: LIST\r\n', 'utf16le'],
   ['quotes', `---\n"Initial-Cluster": 'LIST'\n`],
   ['JSON with tabs', '{\n\t"initial-cluster": "LIST"\n}'],
