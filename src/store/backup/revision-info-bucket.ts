@@ -15,7 +15,7 @@ import type { BoltBucket, BoltRow } from './bolt-writer.js'
  * - Any other key is the first revision in its value: a zlib stream of metastore.v1.RevisionInfo
  *   messages in revision order, each preceded by its length in 4 bytes.
  *
- * In format 2, a negative time is an uncertain one, negated. Format 1 is written if there is none.
+ * A negative time is an uncertain one, negated. Format 1 has none.
  */
 const bucketName = 'metastoreRevisionInfo'
 const numberBytes = 8
@@ -42,12 +42,11 @@ export async function revisionInfoBucket(
 ): Promise<BoltBucket | undefined> {
   const most = { rows: 1, bytes: numberBytes + headerBytes, keyBytes: numberBytes }
   let infoCount = 0
-  let format = 1
+  const format = currentFormat('backupRevisionInfo')
   for await (const infos of groups(contents.revisionInfos())) {
     most.rows++
     most.bytes += numberBytes + rowOf(infos).value.length
     infoCount += infos.count
-    if (infos.hasUncertainTime) format = 2
   }
   if (infoCount === 0) return undefined
   const { revision, compactedRevision } = contents
@@ -64,7 +63,6 @@ interface Group {
   readonly parts: Buffer[]
   count: number
   bytes: number
-  hasUncertainTime: boolean
 }
 
 async function* groups(
@@ -73,14 +71,7 @@ async function* groups(
   let group: Group | undefined
   for await (const infos of chunks) {
     for (const info of infos) {
-      group ??= {
-        firstRevision: info.revision,
-        parts: [],
-        count: 0,
-        bytes: 0,
-        hasUncertainTime: false,
-      }
-      group.hasUncertainTime ||= info.timeMs < 0
+      group ??= { firstRevision: info.revision, parts: [], count: 0, bytes: 0 }
       const encoded = RevisionInfo.encode(info)
       const length = Buffer.allocUnsafe(lengthBytes)
       length.writeUInt32BE(encoded.length)

@@ -13,8 +13,7 @@ const namedGrantsHeader = CommandHeader.create({
 
 /**
  * Revokes expired leases as the leader of `term`. Each revocation identifies the grant that
- * expired, because a client may revoke and re-grant the same ID earlier in the log. If any member
- * is too old to support this, only the ID is sent.
+ * expired, because a client may revoke and re-grant the same ID earlier in the log.
  */
 export async function expireLeases(
   parts: Pick<StoreContext, 'state' | 'proposer' | 'onOwnWrite'>,
@@ -24,12 +23,9 @@ export async function expireLeases(
   const { proposer, state } = parts
   const { leases, requiredVersion } = state.keyValues
   const expired = ids.flatMap((id) => leases.get(id) ?? [])
-  const namesGrants =
-    !isOlder(requiredVersion, namedGrantsVersion) || (await enableNamedGrants(proposer, term))
+  if (isOlder(requiredVersion, namedGrantsVersion)) await enableNamedGrants(proposer, term)
   const revoke = async ({ id, grantIndex = 0 }: Lease) => {
-    const header = namesGrants
-      ? CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
-      : internalHeader
+    const header = CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
     const leaseRevoke = LeaseRevokeRequest.create({ id })
     const response = await proposer.propose(
       { header, leaseRevoke },
@@ -50,18 +46,8 @@ export async function expireLeases(
 /**
  * Raises the state's required version with a no-op entry. Every later grant records its index, so
  * it cannot be confused with an earlier grant, which has none.
- * @returns false if any member is too old
  */
-async function enableNamedGrants(
-  proposer: StoreContext['proposer'],
-  term: number,
-): Promise<boolean> {
+async function enableNamedGrants(proposer: StoreContext['proposer'], term: number): Promise<void> {
   const command = { header: namedGrantsHeader, leaseCheckpoint: LeaseCheckpointRequest.create() }
-  try {
-    await proposer.propose(command, { onlyInTerm: term, caller: program })
-    return true
-  } catch (error) {
-    if (hasCode(error, 'not-capable')) return false
-    throw error
-  }
+  await proposer.propose(command, { onlyInTerm: term, caller: program })
 }

@@ -35,16 +35,13 @@ export {
 } from './reads/revised-keys.js'
 export { Rejection } from './rejection.js'
 export {
-  clientKeysVersion,
   clusterVersion,
   downgradeTarget,
   firstVersion,
-  lostOffsetsVersion,
   namedGrantsVersion,
   quotaBypassVersion,
   type Release,
   removedUsersVersion,
-  rolloutRecordsVersion,
   userPrefixVersion,
 } from './release.js'
 export type {

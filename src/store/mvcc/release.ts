@@ -37,12 +37,6 @@ export const clockGlitchVersion = '0.4.0'
 /** The first version that remembers the names of removed users. The state never requires it. */
 export const removedUsersVersion = '0.8.0'
 
-/** The first version whose rollback can skip consumer offsets. */
-export const clientKeysVersion = '0.8.0'
-
-/** The first version whose rollback restores absent consumer offsets while it skips the others. */
-export const lostOffsetsVersion = '0.9.0'
-
 /** The first version whose rollback skips rollout records. */
 export const rolloutRecordsVersion = '0.10.0'
 

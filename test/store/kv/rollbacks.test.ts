@@ -1,11 +1,11 @@
 import { expect, test, vi } from 'vitest'
 import { anonymous, topicController } from '../../../src/base/caller.js'
 import { KeyValueState, thisRelease } from '../../../src/store/mvcc/index.js'
-import { Stamps } from '../../../src/store/stamps.js'
 import {
   type ChangeAuth,
   KeyChange,
   PermissionType,
+  rollbackOf,
   UserAddOptions,
 } from '../../../src/wire/index.js'
 import { bytes, rejection } from '../../support/requests.js'
@@ -75,12 +75,15 @@ test('on a full disk, only a rollback that adds no data is accepted', async () =
   expect(await rollback(3)).toMatchObject({ deleted: 1, header: { revision: 6 } })
 })
 
-test('a rollback is rejected while a member runs 0.2.1', async () => {
-  await using setup = await start((id) =>
-    id === 3n ? { release: { ...thisRelease, version: '0.2.1' } } : {},
-  )
-  const rollback = setup.history.rollback({ ...range, targetRevision: 2 })
-  expect(await rejection(setup.cluster.wait(rollback))).toBe('not-capable')
+test('the first grant and the first rollback are the newest commands', async () => {
+  await using cluster = await StoreCluster.start(() => ({}))
+  const store = await cluster.leader()
+  using applied = vi.spyOn(KeyValueState.prototype, 'apply')
+  await cluster.wait(store.leaseGrant({ id: 7n, ttl: 600 }))
+  await cluster.wait(store.history.rollback({ ...range, targetRevision: 1 }))
+  const commands = applied.mock.calls.map(([, , command]) => command)
+  expect(commands.find((each) => each?.leaseGrant).header.requiredVersion).toBe('0.1.1')
+  expect(commands.find((each) => each && rollbackOf(each)).rollbackWithoutRollouts).toBeDefined()
 })
 
 test('an import is one revision whichever releases the members run', async () => {
@@ -106,20 +109,6 @@ test('a missing key or revision is rejected, and never means the empty store', a
   ]) {
     expect(await rejection(request())).toBe('invalid-revision')
   }
-})
-
-test('beside a 0.7.0 member, only a rollback that has offsets to skip is rejected', async () => {
-  await using setup = await start((id) =>
-    id === 3n ? { release: { ...thisRelease, version: '0.7.0' } } : {},
-  )
-  const { cluster, history } = setup
-  const value = bytes('{"topicId":1,"owner":"o","offsets":{}}')
-  const key = bytes('k/__consumers/t/c')
-  await cluster.wait(cluster.store(1n).put({ key, value }))
-  const rollback = () => cluster.wait(history.rollback({ ...range, targetRevision: 2 }))
-  expect(await rejection(rollback())).toBe('not-capable')
-  await cluster.wait(cluster.store(1n).deleteRange({ key }))
-  expect(await rollback()).toMatchObject({ recreated: 1, deleted: 1, skipped: 1 })
 })
 
 /** Adds a topic, and the offsets of the consumers a and b. Then deletes those of a, at revision 9. */
@@ -155,27 +144,6 @@ test('a rollback restores the offsets that its preview showed, while other consu
   expect(await rejection(rollback(response.header.revision))).toBe('rollback-conflict')
 })
 
-test('beside a 0.8.0 member, a rollback restores offsets or skips them, but not both', async () => {
-  await using setup = await start((id) =>
-    id === 3n ? { release: { ...thisRelease, version: '0.8.0' } } : {},
-  )
-  const { cluster } = setup
-  const { save, remove, rollback } = await loseOffsets(setup)
-  expect(await rollback()).toMatchObject({ recreated: 1, skipped: 0 })
-  await remove('a')
-  // This commit is applied between the rollback's plan and its log entry.
-  using planning = vi.spyOn(KeyValueState.prototype, 'compare')
-  planning.mockImplementationOnce(async function (...args) {
-    const plan = await this.compare(...args)
-    await save('b', 2)
-    return plan
-  })
-  expect(await rejection(rollback())).toBe('rollback-conflict')
-  expect(await rejection(rollback())).toBe('not-capable')
-  await cluster.wait(save('a', 1))
-  expect(await rollback()).toMatchObject({ recreated: 0, skipped: 1 })
-})
-
 const record = bytes('kz/.rollout/0123456789abcdef/record')
 
 test('a rollback skips a rollout record, whose writes do not outdate a preview', async () => {
@@ -190,21 +158,6 @@ test('a rollback skips a rollout record, whose writes do not outdate a preview',
   expect(await rollback(6, 7)).toMatchObject({ recreated: 1, deleted: 1, skipped: 0 })
 })
 
-test('beside a 0.9.0 member, only a rollback that has a rollout record to skip is rejected', async () => {
-  await using setup = await start((id) =>
-    id === 3n ? { release: { ...thisRelease, version: '0.9.0' } } : {},
-  )
-  const { cluster, history } = setup
-  await cluster.wait(cluster.store(1n).put({ key: record }))
-  const rollback = (request) => cluster.wait(history.rollback({ ...range, ...request }))
-  await expect(rollback({ targetRevision: 2 })).rejects.toMatchObject({
-    code: 'not-capable',
-    message: expect.stringContaining('roll back only the prefix of the settings'),
-  })
-  expect(await rollback({ targetRevision: 2, rangeEnd: bytes('kz') })).toMatchObject({ deleted: 1 })
-  expect(await rollback({ targetRevision: 6 })).toMatchObject({ recreated: 1, skipped: 0 })
-})
-
 test('a list that skips leased keys also skips rollout records', async () => {
   await using setup = await start()
   const { cluster, history } = setup
@@ -216,17 +169,4 @@ test('a list that skips leased keys also skips rollout records', async () => {
     expect((await list(false)).events).toHaveLength(2)
     expect((await list(true)).events).toEqual([])
   }
-})
-
-test('a rollback is rejected if a member is added while it waits for the clocks', async () => {
-  await using setup = await start()
-  const { cluster } = setup
-  const store = cluster.store(1n)
-  await cluster.wait(store.put({ key: record, value: bytes('{}') }))
-  using ready = vi.spyOn(Stamps.prototype, 'ready')
-  ready.mockImplementationOnce(async () => {
-    await store.cluster.addMember({ peerUrls: ['http://m4:2380'], isLearner: true })
-  })
-  const rollback = store.history.rollback({ ...range, targetRevision: 2 })
-  expect(await rejection(cluster.wait(rollback))).toBe('not-capable')
 })

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
-import { firstVersion, namedGrantsVersion, thisRelease } from '../../../src/store/mvcc/index.js'
+import { namedGrantsVersion } from '../../../src/store/mvcc/index.js'
 import { KeyValueState } from '../../../src/store/mvcc/key-value-state.js'
 import { encodeLease } from '../../../src/store/mvcc/tables/lease-table.js'
 import { Command, CommandHeader } from '../../../src/wire/index.js'
@@ -10,13 +10,10 @@ import { CheckpointSetup } from './lease-checkpoints-setup.js'
 
 const id = 7n
 
-/** The third member runs `version`. The returned clock drives lease expiry. */
-async function start(version: string) {
+/** The returned clock drives lease expiry. */
+async function start() {
   const leaseClock = new FakeClock()
-  const cluster = await StoreCluster.start((member) => ({
-    leaseClock,
-    release: member === 3n ? { ...thisRelease, version } : thisRelease,
-  }))
+  const cluster = await StoreCluster.start(() => ({ leaseClock }))
   for (const store of cluster.all()) {
     const self = { id: idOf(store), name: `m${idOf(store)}`, peerUrls: [], clientUrls: [] }
     await cluster.wait(store.publish(self))
@@ -27,7 +24,7 @@ async function start(version: string) {
 
 describe('lease expiry', () => {
   test('never revokes a newer grant of the same ID', async () => {
-    const { leaseClock, leader, ...started } = await start(thisRelease.version)
+    const { leaseClock, leader, ...started } = await start()
     await using cluster = started.cluster
     await cluster.wait(leader.leaseGrant({ id, ttl: 5 }))
     for (let round = 0; round < 3; round++) {
@@ -40,18 +37,6 @@ describe('lease expiry', () => {
     await leaseClock.advance(5000)
     await cluster.wait(leader.untilLeasesExpired())
     expect(await cluster.wait(leader.leaseTimeToLive({ id }))).toMatchObject({ ttl: -1 })
-  })
-
-  test('works while a member runs the first version', async () => {
-    const { leaseClock, leader, ...started } = await start(firstVersion)
-    await using cluster = started.cluster
-    const key = Buffer.from('k')
-    await cluster.wait(leader.leaseGrant({ id, ttl: 5 }))
-    await cluster.wait(leader.put({ key, lease: id }))
-    await leaseClock.advance(5000)
-    await cluster.wait(leader.untilLeasesExpired())
-    expect(await cluster.wait(cluster.store(3n).range({ key }))).toMatchObject({ count: 0 })
-    expect(cluster.troubles).toEqual([])
   })
 })
 

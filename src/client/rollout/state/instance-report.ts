@@ -77,9 +77,7 @@ export function stateOf(snapshot: {
  */
 export function encodeReport(report: InstanceReport): string {
   const { prefixes, rejected } = report
-  // 0.7.0 reads only format 1, and would wait for an instance that has exited.
-  const format = report.exited ? currentFormat('instanceReport') : 1
-  const text = JSON.stringify({ format, ...normalized(report) })
+  const text = JSON.stringify({ format: currentFormat('instanceReport'), ...normalized(report) })
   if (text.length <= reportLimits.length && prefixes.length <= reportLimits.prefixes) return text
   if (rejected?.key !== undefined) {
     return encodeReport({ ...report, rejected: { ...rejected, key: undefined } })

@@ -5,14 +5,7 @@ import {
   permissionsForTxn,
 } from '../auth/required-permissions.js'
 import { keysOf } from '../key-set.js'
-import { isLeased, isLeasedOrOffsets } from '../reads/differences.js'
-import {
-  clientKeysVersion,
-  firstVersion,
-  historyVersion,
-  lostOffsetsVersion,
-  rolloutRecordsVersion,
-} from '../release.js'
+import { firstVersion, namedGrantsVersion, rolloutRecordsVersion } from '../release.js'
 import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
 import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
 import {
@@ -42,6 +35,7 @@ import {
   applyStopCorruptMember,
   applyTxn,
 } from './handlers.js'
+import { legacyRollbacks } from './legacy.js'
 
 type CommandTable = { readonly [Kind in CommandKind]: CommandSpec<NonNullable<Command[Kind]>> }
 
@@ -88,7 +82,7 @@ export const commandTable: CommandTable = {
     apply: applyCompaction,
   },
   leaseGrant: {
-    since: firstVersion,
+    since: namedGrantsVersion,
     permissions: () => ['user'],
     changesData: true,
     cost: () => leaseBytes,
@@ -212,16 +206,19 @@ export const commandTable: CommandTable = {
     commitsAtOnce: true,
     apply: applyRaiseRevision,
   },
-  rollback: rollbackSpec(historyVersion, { skips: isLeased }),
-  rollbackSettings: rollbackSpec(clientKeysVersion, { skips: isLeasedOrOffsets }),
-  rollbackWithOffsets: rollbackSpec(lostOffsetsVersion, {
-    skips: isLeasedOrOffsets,
-    restoresOffsets: true,
-  }),
-  rollbackWithoutRollouts: rollbackSpec(rolloutRecordsVersion, currentSkipRule),
+  rollbackWithoutRollouts: rollbackSpec({ since: rolloutRecordsVersion, rule: currentSkipRule }),
+  rollback: rollbackSpec(legacyRollbacks.rollback),
+  rollbackSettings: rollbackSpec(legacyRollbacks.rollbackSettings),
+  rollbackWithOffsets: rollbackSpec(legacyRollbacks.rollbackWithOffsets),
 }
 
-function rollbackSpec(since: string, rule: SkipRule): CommandTable['rollback'] {
+function rollbackSpec({
+  since,
+  rule,
+}: {
+  since: string
+  rule: SkipRule
+}): CommandTable['rollback'] {
   return {
     since,
     permissions: ({ key, rangeEnd }) => [{ access: 'write', keys: keysOf(key, rangeEnd) }],

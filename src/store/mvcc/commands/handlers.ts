@@ -43,7 +43,7 @@ import {
 } from '../../../wire/index.js'
 import { rememberRemovedUser, rememberRemovedUsersOf } from '../auth/removed-users.js'
 import { Rejection } from '../rejection.js'
-import { clusterVersion, namedGrantsVersion } from '../release.js'
+import { clusterVersion } from '../release.js'
 import { RevisionGaps } from '../rows/revision-gaps.js'
 import {
   changeRow,
@@ -60,6 +60,7 @@ import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollbac
 import { requireBoundedScan } from '../writes/scan-limit.js'
 import { executeTxn } from '../writes/txn.js'
 import type { CommandContext, CommandResult } from './command-spec.js'
+import { isUnnamedGrant } from './legacy.js'
 import { clearQuotaAlarms, freeBytes, rejectionOfGrowth } from './quota.js'
 
 function header(context: CommandContext): ResponseHeader {
@@ -107,10 +108,7 @@ export function applyLeaseGrant(
   request: LeaseGrantRequest,
 ): CommandResult {
   if (context.leases.get(request.id) !== undefined) throw new Rejection('lease-exists')
-  // Before that version, older members may apply this entry too, and all members must write the same row.
-  const grantIndex = isOlder(context.requiredVersion, namedGrantsVersion)
-    ? undefined
-    : context.index
+  const grantIndex = isUnnamedGrant(context) ? undefined : context.index
   const lease = { id: request.id, ttlSeconds: request.ttl, remainingSeconds: undefined, grantIndex }
   context.stage.set(leaseRow(request.id), encodeLease(lease))
   context.leases.grant(lease)

@@ -1,7 +1,7 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
 import { describeSkipped } from '../../../base/errors/skipped-revisions.js'
-import { areLostOffsets, belongsToClient, holdsOffsets } from '../../../domain/keys/client-keys.js'
+import { areLostOffsets, belongsToClient } from '../../../domain/keys/client-keys.js'
 import { reservedSpan } from '../../../domain/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
@@ -149,11 +149,6 @@ export function reservesPrefix(reader: KeyReader): boolean {
 
 export function isLeased(keyValue: KeyValue | undefined): boolean {
   return keyValue !== undefined && keyValue.lease !== 0n
-}
-
-/** What {@link isOfClient} was in 0.8.0 and 0.9.0, for their log commands. */
-export function isLeasedOrOffsets(keyValue: KeyValue | undefined): boolean {
-  return isLeased(keyValue) || holdsOffsets(keyValue)
 }
 
 export function isOfClient(keyValue: KeyValue | undefined): boolean {

@@ -1,7 +1,6 @@
-import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import type { KeyValue, RollbackRequest, RollbackResponse } from '../../../wire/index.js'
 import { versionCost } from '../key-index/key-index.js'
-import { Comparison, isLeased, isOfClient, requireReadable } from '../reads/differences.js'
+import { Comparison, isOfClient, requireReadable } from '../reads/differences.js'
 import type { KeyReader } from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
 import { Rejection } from '../rejection.js'
@@ -34,10 +33,6 @@ export interface RollbackPlan {
   /** Quota cost in bytes. */
   readonly cost: number
   readonly summary: Omit<RollbackResponse, 'header'>
-  /** Which kinds of keys it skips although they are not leased. */
-  readonly skipsOffsets: boolean
-  readonly skipsRollouts: boolean
-  readonly restoresOffsets: boolean
 }
 
 /**
@@ -60,24 +55,16 @@ export function* planRollback(
   let cost = 0
   let bytes = 0
   let skippedBytes = 0
-  let skipsOffsets = false
-  let skipsRollouts = false
-  let restoresOffsets = false
   yield* comparison.walk((record) => {
     const diff = comparison.difference(record, targetRevision, readable.revision)
     if (diff === undefined) return true
     // A copy, so that the plan does not retain the values that it replaces.
     const key = reader.index.records.key(record)
     if (rule.skips(diff.after) || skipsTarget(rule, diff.before, comparison, readable)) {
-      if (!isLeased(diff.before) && !isLeased(diff.after)) {
-        if (isRecordKey(key.toString())) skipsRollouts = true
-        else skipsOffsets = true
-      }
       skippedBytes += key.length
       if (++summary.skipped <= maxNamedKeys && skippedBytes <= maxNamedBytes) skippedKeys.push(key)
       return true
     }
-    restoresOffsets ||= isOfClient(diff.before)
     const value = diff.before?.value
     writes.push({ key, value })
     reader.share?.take(key.length + (value?.length ?? 0))
@@ -91,7 +78,7 @@ export function* planRollback(
     }
     return true
   })
-  return { writes, cost, summary, skipsOffsets, skipsRollouts, restoresOffsets }
+  return { writes, cost, summary }
 }
 
 /** Whether a key's version at the target revision must not be written again. */

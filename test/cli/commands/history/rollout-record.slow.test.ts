@@ -57,9 +57,3 @@ test('the client leaves the rollout record out of a history, and marks it in a d
   const { changes } = await client.diff('shop/', { since: 2 })
   expect(changes).toMatchObject([{ key: record, leased: true }])
 })
-
-test('only a rollback that skips the record says that it rules out a downgrade', async () => {
-  expect(await output('rollback shop/ --to 1 --dry-run')).toContain('rules out a downgrade')
-  expect(await output('rollback shop/ --to 2 --dry-run')).not.toContain('downgrade')
-  expect(await output('rollback shop/color --exact --to 1 --dry-run')).not.toContain('downgrade')
-})

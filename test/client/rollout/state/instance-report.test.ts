@@ -9,9 +9,9 @@ const version1 =
 const { format, ...report } = JSON.parse(version1)
 const changed = (fields) => JSON.stringify({ format, ...report, ...fields })
 
-test('reads and writes version 1, and ignores unknown fields', () => {
+test('reads version 1, ignores unknown fields, and writes version 2', () => {
   expect(parseReport(changed({ later: true }))).toEqual({ report })
-  expect(encodeReport(report)).toBe(version1)
+  expect(encodeReport(report)).toBe(changed({ format: 2 }))
 })
 
 test('reads and writes version 2, which is for an instance that has exited', () => {
