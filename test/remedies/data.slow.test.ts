@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
 import { runCommand } from '../../src/cli/command.js'
-import { AlarmAction, Introduction } from '../../src/wire/index.js'
+import { AlarmAction } from '../../src/wire/index.js'
 import { engineFlags, put, read, replaced } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { createMetastore } from '../support/embedded-server.js'
@@ -119,14 +119,6 @@ describe('writes-lost', () => {
     const { findings } = cluster.machine('a').port.services.statuses.own().problems
     return { cluster, findings }
   }
-
-  test('the leader protects a survivor that cannot tell, as one of an earlier release', async () => {
-    const { create } = Introduction
-    using _earlier = vi
-      .spyOn(Introduction, 'create')
-      .mockImplementation((fields) => create({ ...fields, youAreOverruled: undefined }))
-    expect((await noticedByLeader()).findings).toEqual([])
-  })
 
   test('the leader tells a survivor that cannot tell, which remembers it', async () => {
     const { cluster, findings } = await noticedByLeader()

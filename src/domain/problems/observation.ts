@@ -48,7 +48,6 @@ export interface ObservedCertificate {
   readonly validUntil: number
   readonly caValidFrom?: number | undefined
   readonly caValidUntil?: number | undefined
-  /** Empty before 0.7.0. */
   readonly trusted?: { readonly cas: readonly ObservedCa[] } | undefined
 }
 

@@ -1,15 +1,12 @@
 import { type Command, CommandHeader } from '../../wire/index.js'
 import { type KeyValueState, userPrefixVersion } from '../mvcc/index.js'
 
-/**
- * Flags a command that changes user keys under `__metastore/`. The flag raises the required
- * version, even if the command is then denied, so unauthorized commands do not get it.
- */
+/** Flags a command that changes user keys under `__metastore/`. */
 export function flagReservedPrefix(
-  { reservation, auth }: Pick<KeyValueState, 'reservation' | 'auth'>,
+  { reservation }: Pick<KeyValueState, 'reservation'>,
   command: Command,
 ): void {
-  if (!reservation.needsFlag(command) || !auth.wouldAdmit(command)) return
+  if (!reservation.needsFlag(command)) return
   command.header = CommandHeader.create({
     ...command.header,
     mayUseReservedPrefix: true,

@@ -39,12 +39,13 @@ const disks = {
   etcd: { identity, offer: etcdOffer },
   'etcd-restore': { identity },
 }
-const withData = (letters: string, hasRun: boolean | undefined, changes = {}) => ({
+const withData = (letters: string, hasRun: boolean, changes = {}) => ({
   ...identity,
   kind: 'data',
   members: membersOf(letters).map((member) => ({ ...member, hasRun })),
   restoredRevision: 5,
   appliedIndex: 1,
+  isServing: true,
   ...changes,
 })
 const offering = (offer?: object) => ({ kind: 'empty', clusterId, offer })
@@ -169,7 +170,6 @@ describe('joining', () => {
 
   test.each([
     ['a peer that never saw the member run', fresh, 'reject'],
-    ['an earlier release', withData('abc', undefined), 'reject'],
     ['a restore', expects, 'join'],
   ])('a recorded loss, and %s', (_, b, kind) => {
     expect(plan({ disk: 'lost', lostIds: [memberId], at: { b, c: down } }).kind).toBe(kind)

@@ -13,10 +13,12 @@ import {
   PutRequest,
   RangeRequest,
 } from '../../../src/wire/index.js'
-import type { MemberSpec } from '../../support/cluster-processes.js'
+import { clusterFlags, type MemberSpec } from '../../support/cluster-processes.js'
+import { entryPoint } from '../../support/member-process.js'
 import type { RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
 import { coreOnly } from '../../support/scope.js'
+import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { type Build, currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
@@ -37,7 +39,7 @@ test.each(testedReleases)(
     await using folder = await temporaryFolder('stopped')
     await using cluster = await MixedCluster.create(folder.path, ['level', 'memory', 'level'])
     const [a, b, behind] = cluster.specs
-    await cluster.start(await releasedBuild(commit, ...flags), a, b, behind)
+    await cluster.start(await releasedBuild(commit), a, b, behind)
     const history = await cluster.withClient(await cluster.leader(), writeHistory)
     await using first = new Writer([a, b]).start()
     await using second = new Writer([b, a]).start()
@@ -68,7 +70,7 @@ test.each(
     ['go through the floor', 'stop all'].map((remedy) => ({ ...release, remedy })),
   ),
 )('a live cluster of $version is rejected without damage: $remedy', async ({ commit, remedy }) => {
-  const old = await releasedBuild(commit, ...flags)
+  const old = await releasedBuild(commit)
   await using folder = await temporaryFolder('mixed')
   await using cluster = await MixedCluster.create(folder.path, ['level', 'memory', 'level'])
   const [a, b, c] = cluster.specs
@@ -99,7 +101,7 @@ test.each(
   } else {
     await rollTo(old, a)
     await restart(current, a)
-    await rollTo(await releasedBuild(oldestPeerRelease.commit, ...flags), a, b, c)
+    await rollTo(await releasedBuild(oldestPeerRelease.commit), a, b, c)
     await rollTo(current, a, b, c)
   }
   await writer.advance(5)
@@ -113,23 +115,30 @@ test.each(tooOld)(
     await using folder = await temporaryFolder('emptied')
     await using cluster = await MixedCluster.create(folder.path, ['level', 'level', 'level'])
     const [a, b, c] = cluster.specs
-    await cluster.start(await releasedBuild(commit, ...flags), a, b, c)
+    await cluster.start(await releasedBuild(commit), a, b, c)
     const history = await cluster.withClient(await cluster.leader(), writeHistory)
     await cluster.kill(a)
     await rm(a.dataDirectory, { recursive: true })
-    await cluster.start(current, a)
-    await expectRejection(cluster, a)
+    const url = `http://${a.endpoint}`
+    const joining = await StartedProcess.start({
+      command: process.execPath,
+      args: [
+        entryPoint,
+        `--name=${a.name}`,
+        `--data-dir=${a.dataDirectory}`,
+        `--listen-client-urls=${url}`,
+        `--replace=${a.name}`,
+        ...clusterFlags(a, cluster.specs),
+      ],
+      readyText: peerTooOld,
+    })
+    await joining.stop('SIGTERM', 30_000)
 
-    for (const spec of cluster.specs) await cluster.stop(spec)
-    await cluster.start(current, a, b, c)
+    for (const spec of cluster.running) await cluster.stop(spec)
+    await cluster.start(currentBuild(), a, b, c)
     await expectNothingLost(cluster, [], history)
   },
 )
-
-async function expectRejection(cluster: MixedCluster, spec: MemberSpec): Promise<void> {
-  const { process } = cluster.member(spec)
-  await waitFor(`${spec.name} logs the remedy`, () => process.output.includes(peerTooOld))
-}
 
 /**
  * Expects the majority to keep serving, the other member to receive nothing, and the upgraded
@@ -143,7 +152,10 @@ async function expectIsolated(
   const status = (spec: MemberSpec) =>
     cluster.withClient(spec, (client) => client.call(AdminService.getRaftStatus, {}))
   const upgraded = majority.includes(cluster.specs[0]) ? majority : [minority]
-  for (const spec of upgraded) await expectRejection(cluster, spec)
+  for (const spec of upgraded) {
+    const { process } = cluster.member(spec)
+    await waitFor(`${spec.name} logs the remedy`, () => process.output.includes(peerTooOld))
+  }
   await cluster.leader(majority)
   await waitFor('the minority has no leader', async () => (await status(minority)).leaderId === 0n)
   const { commit } = await status(minority)

@@ -68,7 +68,7 @@ export function describeHistory(
   })
 }
 
-/** Undefined for a peer before 0.8.0. */
+/** Undefined for a peer without data. */
 export function reportedHistory({
   clusterId,
   members,

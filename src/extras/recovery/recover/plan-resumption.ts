@@ -4,7 +4,7 @@ import { advise } from '../../../domain/remedies/advise.js'
 import { isUnstartedSeed, type SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import type { Wait } from '../../../member/decide/start-plan.js'
 import { openClaim } from './copies.js'
-import { type RecoveryFacts, runningPeers } from './facts.js'
+import type { RecoveryFacts } from './facts.js'
 import { fallbackCommand, type JoinPlan, type RecoveryPlan, type SeedPlan } from './plan.js'
 import { liveMembers, planRecovery } from './plan-recovery.js'
 
@@ -51,14 +51,9 @@ export function planResumption(facts: RecoveryFacts): Resumption {
 }
 
 function unlessUnknown(facts: RecoveryFacts): Wait | undefined {
-  const missing = [
-    ...facts.peers.flatMap(({ kind, url }) =>
-      kind === 'starting' ? `${url}: is still starting` : [],
-    ),
-    ...runningPeers(facts).flatMap(({ history, url }) =>
-      history ? [] : `${url}: runs an earlier release, and may be serving`,
-    ),
-  ]
+  const missing = facts.peers.flatMap(({ kind, url }) =>
+    kind === 'starting' ? `${url}: is still starting` : [],
+  )
   return missing.length > 0 ? awaitProof(missing, 'stop those members if this persists') : undefined
 }
 

@@ -182,17 +182,6 @@ export class AuthTable {
     }
   }
 
-  /** Estimates whether {@link admit} will accept a command. This member may lag, and leases are not checked. */
-  wouldAdmit(command: Command): boolean {
-    try {
-      this.admit(command, { skipsLeases: true })
-      return true
-    } catch (error) {
-      if (error instanceof Rejection) return false
-      throw error
-    }
-  }
-
   /**
    * @throws MetastoreError `user-name-empty`, `permission-denied`, `auth-revision-old` or the token
    * error, unless the caller has all of these permissions

@@ -145,7 +145,6 @@ const dimensions = {
     starting: { kind: 'starting', url: urlOf('b') },
     old: peer('o', history()),
     new: peer('on', history(at(20))),
-    earlierRelease: peer('on', undefined),
     serving: peer('on', history(at(20)), { isServing: true }),
     twin: peer('on', history(at(20)), {
       isServing: true,

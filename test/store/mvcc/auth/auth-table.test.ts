@@ -48,17 +48,6 @@ test('a command from before a change to the users is rejected', () => {
   )
 })
 
-test('the estimate checks keys, and leaves leases to the final check', () => {
-  const table = openTable()
-  const leased = put('a', { lease: 1n })
-  expect([put('a'), put('x'), leased].map((each) => table.wouldAdmit(each))).toEqual([
-    true,
-    false,
-    true,
-  ])
-  expect(() => table.admit(leased)).toThrow(withCode('permission-denied'))
-})
-
 test('only root may read a reversed range outside its permissions', () => {
   const read = (user) => () =>
     openTable().require({ user }, { access: 'read', keys: { start: 'y', end: 'x' } })
