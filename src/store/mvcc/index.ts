@@ -41,7 +41,6 @@ export {
   namedGrantsVersion,
   quotaBypassVersion,
   type Release,
-  removedUsersVersion,
   userPrefixVersion,
 } from './release.js'
 export type {

@@ -34,9 +34,6 @@ export const historyVersion = '0.3.0'
 /** The first version that records clock glitches, after which revision times can decrease. */
 export const clockGlitchVersion = '0.4.0'
 
-/** The first version that remembers the names of removed users. The state never requires it. */
-export const removedUsersVersion = '0.8.0'
-
 /** The first version whose rollback skips rollout records. */
 export const rolloutRecordsVersion = '0.10.0'
 

@@ -80,7 +80,7 @@ export class Roster implements AsyncDisposable {
       environment: {
         ...member.disk.environment,
         METASTORE_TEST_ADDRESS: addressOf(number),
-        METASTORE_TEST_VERSION: `0.${1 + (this.#upgrades.get(member) ?? 0)}.1`,
+        METASTORE_TEST_VERSION: `9.${this.#upgrades.get(member) ?? 0}.0`,
       },
       flags: [
         '--listen-peer-urls',
@@ -158,7 +158,6 @@ export class Roster implements AsyncDisposable {
     const added = await this.#newMember()
     const request = MemberAddRequest.create({ peerUrls: [added.peerUrl], isLearner: true })
     const id = await this.#addToCluster(request)
-    // The first version cannot read the data of a cluster that has been upgraded.
     this.#upgrades.set(added, Math.max(0, ...this.#upgrades.values()))
     this.members.push(added)
     await this.start(added, '--initial-cluster-state', 'existing')

@@ -279,7 +279,7 @@ test('users need no quorum of the key-value store', async () => {
   expect(await outcomes(caller)).toEqual(all('served'))
 })
 
-test('a leader serves a request without an admission, as earlier releases send', async () => {
+test('a leader serves a request without an admission, as a member sends for itself', async () => {
   const { topic, outcomeOf, append } = await setUp()
   const request = BrokerRequest.create({ append: { ...append, topic: '' }, groupId: topic.groupId })
   const transport = topic.network(brokerCallsId).transportOf(entry)
