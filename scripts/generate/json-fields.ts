@@ -56,8 +56,7 @@ Each of the \`sources\` has \`kind\`, \`name\`, \`location\`, \`state\`, \`revis
 Its \`changes.widens\` says whether anyone gains access, and \`comparedWith\` is null if nothing newer was readable`,
   'snapshot save': `\`path\`, ${snapshot}. With a backup key, it adds \`keyId\` and \`keyFile\`. A dry run has \`replaced\``,
   'snapshot status': `\`path\`, \`compactedRevision\`, \`users\`, \`sizeBytes\`, \`savedBy\`, \`storageVersion\`, \`checksum\`, ${snapshot}`,
-  'snapshot restore': `\`name\`, \`dataDirectory\`, ${snapshot}. A dry run has \`maxRevision\`.
-\`--from\` adds \`timeline\`, \`restoredRevision\`, \`restoredTime\` and \`snapshot\`, and \`chosenBy\` and \`chosenAt\` if the archive records that point`,
+  'snapshot restore': `\`name\`, \`dataDirectory\`, ${snapshot}. A dry run has \`maxRevision\``,
   'snapshot list': `\`location\`, \`problems\`, \`timelines\`, \`currentTimeline\`, and the \`snapshots\` without continuous backup, each with \`name\` and \`time\`.
 A timeline has \`id\`, \`parent\`, \`clusterId\`, \`periods\` (from \`first\` to \`last\`, with their \`snapshots\` and \`segments\`) and \`gaps\` (between \`after\` and \`before\`). Each such point has \`revision\` and \`time\`.
 \`--verify\` adds \`verified\`, with the numbers of \`periods\`, \`snapshots\` and \`hashes\`. With a backup key, that also has \`keys\`, each with \`id\`, the number of \`objects\` that need it, and an \`example\``,

@@ -76,10 +76,6 @@ const storedFormats = {
   recoveryOffer: { name: 'recovery offer', introducedIn: { 1: '0.9.0' } },
   /** A member row, which earlier releases keep, and files in an archive, which they ignore. Its absence needs no migration. */
   ancestry: { name: 'ancestry', introducedIn: { 1: '0.9.0' } },
-  /** A file under `restores/` in an archive, by which members agree on the point to restore. */
-  restorePoint: { name: 'restore point', introducedIn: { 1: '0.4.0' } },
-  /** The field `records` in that file. Earlier releases ignore it, and its absence needs no migration. */
-  restoredRecords: { name: 'restored records', introducedIn: { 1: '0.9.0' } },
   /** Describes the etcd files that a directory was imported from. Earlier releases ignore it. */
   etcdImport: { name: 'etcd import record', introducedIn: { 1: '0.3.0' } },
   /**

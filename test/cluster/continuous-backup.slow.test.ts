@@ -7,6 +7,7 @@ import { archivedThrough } from '../support/archive-progress.js'
 import { ClusterProcesses, type MemberSpec } from '../support/cluster-processes.js'
 import { entryPoint, startMember } from '../support/member-process.js'
 import { RawClient } from '../support/raw-client.js'
+import { restoreArchive } from '../support/restore-archive.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -36,7 +37,7 @@ test('the archive survives its writer and restores the hash of the cluster', asy
   await waitFor('writes without the writer', () => later.acknowledged.length >= 100)
   await later.stop()
   const revision = await archivedThrough(endpoint)
-  const hash = await hashOf(endpoint)
+  const hash = await hashOf(endpoint, revision)
   await cluster[Symbol.asyncDispose]()
 
   expect(await snapshotCommand('list', archive, '--verify')).toEqual([
@@ -44,13 +45,9 @@ test('the archive survives its writer and restores the hash of the cluster', asy
     expect.stringContaining('checked 1 period'),
   ])
   const dataDirectory = join(folder.path, 'restored')
-  const destination = ['--data-dir', dataDirectory, '--bump-revision', '0']
-  expect(await snapshotCommand('restore', '--from', archive, ...destination)).toEqual([
-    0,
-    expect.stringContaining(`to revision ${revision} `),
-  ])
+  expect((await restoreArchive(archive, dataDirectory)).replayed.revision).toBe(revision)
   await using restored = await startMember({ engine: 'level', dataDirectory })
-  expect(await hashOf(restored.endpoint)).toBe(hash)
+  expect(await hashOf(restored.endpoint, revision)).toBe(hash)
 }, 60_000)
 
 test('--restore-if-empty brings back a cluster that has lost every volume', async () => {
@@ -93,10 +90,10 @@ async function snapshotCommand(...words: string[]): Promise<[number | null, stri
   return [code, output]
 }
 
-async function hashOf(endpoint: string): Promise<number> {
+async function hashOf(endpoint: string, revision: number): Promise<number> {
   const client = new RawClient(endpoint)
   try {
-    return (await client.call(MaintenanceService.hashKv, HashKVRequest.create())).hash
+    return (await client.call(MaintenanceService.hashKv, HashKVRequest.create({ revision }))).hash
   } finally {
     client.close()
   }

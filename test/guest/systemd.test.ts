@@ -79,10 +79,9 @@ describe("a member's folder on a dedicated disk", () => {
 
   test('can use its data and its archive after a restore as root', async () => {
     await loseData()
-    await guest.run(`
-      sudo metastore snapshot restore --from /mnt/backups --name a --data-dir /var/lib/metastore/data \
-        --backup-key-file /var/lib/metastore/backup.key \
-        --initial-cluster a=https://10.0.0.1:2380 --initial-advertise-peer-urls https://10.0.0.1:2380`)
+    await guest.run(
+      'sudo metastore recover --config-file /var/lib/metastore/metastore.yaml --from /mnt/backups --yes',
+    )
     expect(await guest.run('find /var/lib/metastore /mnt/backups ! -user metastore')).toBe('')
     await guest.run('systemctl start metastore')
     expect(await asAdmin(get)).toBe('first')

@@ -36,7 +36,8 @@ async function lostCluster() {
   await waitFor('a second snapshot', async () => (await full()).length > 1)
   await cluster.stop(...names)
   for (const name of names) cluster.wipe(name)
-  return { cluster, archive, snapshot: target.locate((await full()).at(-1).snapshot) }
+  const snapshot = target.locate((await full()).at(-1).snapshot)
+  return { cluster, archive, snapshot, revision: header.revision }
 }
 
 async function run(line: string) {
@@ -66,8 +67,8 @@ async function restoreAll(cluster: Cluster, words: string): Promise<string> {
   return printed
 }
 
-async function moveRestoredAway(cluster: Cluster, moved = names) {
-  for (const name of moved) await rename(cluster.path(`${name}/data`), cluster.path(`${name}/old`))
+async function moveRestoredAway(cluster: Cluster) {
+  for (const name of names) await rename(cluster.path(`${name}/data`), cluster.path(`${name}/old`))
 }
 
 /** Starts a member, and stops it once it has said what it waits for. */
@@ -119,39 +120,32 @@ test.each(['the archive', 'a copy'])(
   },
 )
 
-test('the members are restored again if the point that one has chosen is gone', async () => {
-  const { cluster, archive, snapshot } = await lostCluster()
-  const restoreOf = (name: string) =>
-    `snapshot restore --from ${archive} --config-file ${fileOf(cluster, name)}`
-  await run(restoreOf('a'))
-  await rm(snapshot)
-  const { err } = await runLine(restoreOf('b'), {})
-  const remedy = remedyIn(err, 'restore-with-new-token')
-  await moveRestoredAway(cluster, ['a'])
-  await restoreAll(cluster, `--from ${archive} ${remedy.flag('--initial-cluster-token')} again`)
-  await expectOneCluster(cluster)
+/** Runs `recover` on the first machine as given, and then follows the steps that it prints. */
+async function recoverAll(cluster: Cluster, first: string) {
+  expect(await run(`${first} --yes`)).toContain('on each other machine in turn')
+  const { store } = await cluster.start('a')
+  for (const name of ['b', 'c']) {
+    await run(`recover --config-file ${fileOf(cluster, name)} --yes`)
+    const joined = await cluster.start(name)
+    expect(String((await joined.store.range({ key })).kvs[0]?.value)).toBe('kept')
+  }
+  expect(await store.members()).toHaveLength(3)
+  return store
+}
+
+test('snapshot restore --from prints a recover command that restores the same point', async () => {
+  const { cluster, archive, revision } = await lostCluster()
+  const line = `snapshot restore --from ${archive} --to ${revision} --config-file ${fileOf(cluster, 'a')} --initial-cluster-token again --bump-revision 0`
+  const remedy = remedyIn((await runLine(line, {})).err, 'recover-from-archive')
+  const store = await recoverAll(cluster, remedy.command('recover'))
+  expect((await store.range({ key: Buffer.from('other') })).kvs).toEqual([])
 })
 
 test('the newest snapshot is restored if there is no continuous backup', async () => {
   const { cluster, archive } = await lostCluster()
   await rm(`${archive}/continuous`, { recursive: true })
-  const line = `snapshot restore --from ${archive} --config-file ${fileOf(cluster, 'a')}`
-  const remedy = remedyIn((await runLine(line, {})).err, 'restore-newest-snapshot')
-  await restoreAll(cluster, remedy.values.file)
-  await expectOneCluster(cluster)
-})
-
-test("a restore without the member's settings warns that it makes a cluster of one", async () => {
-  const { cluster, archive } = await lostCluster()
-  const printed = await run(
-    `snapshot restore --from ${archive} --data-dir ${cluster.path('a/data')}`,
-  )
-  expect(printed).toContain("a cluster of its own, but the backup's cluster had 3 members")
-  const remedy = remedyIn(printed, 'restore-as-one-cluster')
-  await moveRestoredAway(cluster, ['a'])
-  for (const name of names) {
-    const flag = remedy.flag('--config-file', { FILE: fileOf(cluster, name) }).join(' ')
-    expect(await run(`snapshot restore --from ${archive} ${flag}`)).not.toContain('of its own')
-  }
-  await expectOneCluster(cluster)
+  const line = `recover --config-file ${fileOf(cluster, 'a')}`
+  const { err } = await runLine(`${line} --from ${archive} --yes`, {})
+  const remedy = remedyIn(err, 'restore-newest-snapshot')
+  await recoverAll(cluster, `${line} ${remedy.command('--from')}`)
 })

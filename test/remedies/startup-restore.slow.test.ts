@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { runRestore } from '../sim/archive/restore-command.js'
+import { newestSnapshot, runFileRestore } from '../sim/archive/restore-command.js'
 import { put } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
@@ -68,18 +68,26 @@ test('a member that fails to load the backup prints the command that finishes th
   await expectOneCluster(cluster, 'kept')
 })
 
+function restore(cluster: SimulatedCluster, name: string) {
+  return runFileRestore(
+    cluster.machine(name),
+    clusterFlags(name, names),
+    newestSnapshot(cluster.bucket),
+  )
+}
+
 async function restoreAll(cluster: SimulatedCluster) {
   for (const name of names) {
-    await cluster.complete(runRestore(cluster.machine(name), clusterFlags(name, names)))
+    await cluster.complete(restore(cluster, name))
   }
   for (const name of names) cluster.launch(name)
 }
 
 test('an unfinished restore is run again', async () => {
-  const cluster = await emptied(backup)
+  const cluster = await emptied([...backup, '--backup-every=3s'])
   const machine = cluster.machine('a')
-  void runRestore(machine, clusterFlags('a', names))
-  await cluster.until(() => machine.disk.filesUnder(`${dataDirectory}/restoring`).length > 0)
+  void restore(cluster, 'a')
+  await cluster.until(() => machine.disk.filesUnder(dataDirectory).length > 1)
   machine.kill()
   remedyIn(await errorOf(cluster, 'a'), 'repeat-restore')
   await restoreAll(cluster)

@@ -6,6 +6,7 @@ import { openTarget } from '../../src/archive/target/index.js'
 import { knownFormats } from '../../src/base/formats.js'
 import { KvService } from '../../src/wire/generated/services.js'
 import { entryPoint, startMember } from '../support/member-process.js'
+import { restoreArchive } from '../support/restore-archive.js'
 import { runLine } from '../support/run-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
@@ -25,12 +26,8 @@ test.each(versions)('a continuous backup of version %i is restored whole', async
   const [archive, dataDirectory] = [`${folder.path}/archive`, `${folder.path}/data`]
   unpackFixture(`archive-${version}`, 'level', archive)
   const { revision, contents } = readExpected(`archive-${version}`, 'level')
-  const flags = ['--data-dir', dataDirectory, '--engine', 'level', '--bump-revision', '0']
   // The restore starts from the newest base, and the verification from the oldest.
-  await Promise.all([
-    snapshot('list', archive, '--verify'),
-    snapshot('restore', '--from', archive, ...flags),
-  ])
+  await Promise.all([snapshot('list', archive, '--verify'), restoreArchive(archive, dataDirectory)])
   await using member = await startMember({ engine: 'level', dataDirectory })
   using client = new FixtureClient(member.endpoint)
   expect(await readArchivedContents(client, revision)).toEqual(contents)

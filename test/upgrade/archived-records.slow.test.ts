@@ -1,9 +1,10 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { decodeLineage } from '../../src/topics/controller/metadata/lineage.js'
 import { startMember } from '../support/member-process.js'
+import { restoreArchive } from '../support/restore-archive.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
-import { outputOf, restoreOneOfTwo } from './archived-records.js'
+import { outputOf } from './archived-records.js'
 import { unpackFixture } from './fixture.js'
 
 const fixture = 'archived-records-1'
@@ -14,23 +15,15 @@ test('recorded record segments verify, and restore along a recorded lineage', as
   const [archive, dataDirectory] = [`${folder.path}/archive`, `${folder.path}/data`]
   unpackFixture(fixture, 'level', archive)
   await outputOf(`snapshot list ${archive} --verify`)
-  await outputOf(`snapshot restore --from ${archive} --data-dir ${dataDirectory}`)
+  // The votes of `snapshot restore --from` are still there. They name a point before the last record.
+  expect(readdirSync(`${archive}/restores`)).toContainEqual(
+    expect.stringMatching(/^[\da-f]{16}-1-/),
+  )
+  await restoreArchive(archive, dataDirectory)
   await using member = await startMember({ engine: 'level', dataDirectory })
   expect(await outputOf(`topic read orders --endpoints=${member.endpoint}`)).toBe(
     'first\nsecond\nthird\n',
   )
-})
-
-test('a recorded restore point leaves out the records that were archived later', async () => {
-  await using folder = await temporaryFolder('upgrade')
-  unpackFixture(fixture, 'level', `${folder.path}/archive`)
-  const restores = `${folder.path}/archive/restores`
-  const name = readdirSync(restores).find((each) => /^[\da-f]{16}-1-[\da-f]+$/.test(each))
-  const vote = JSON.parse(readFileSync(`${restores}/${name}`, 'utf8'))
-  expect(vote.choice.records.format).toBe(1)
-  // A restore point expires.
-  writeFileSync(`${restores}/${name}`, JSON.stringify({ ...vote, writtenAtMs: Date.now() }))
-  expect(JSON.parse(await restoreOneOfTwo(folder.path, 'b'))).toMatchObject({ records: 2 })
 })
 
 test('a lineage of format 1 keeps every field of its hold', () => {

@@ -1,6 +1,6 @@
 // Usage: npm run build && npx tsx test/upgrade/record-archived-records.ts NAME
-// Records the archive of a recovered member: a partition lineage, record segments, and a restore
-// point from before the last record. Never record over a released format: add a fixture for each new one.
+// Records the archive of a recovered member: a partition lineage and record segments.
+// Never record over a released format: add a fixture for each new one.
 import { rmSync, writeFileSync } from 'node:fs'
 import { openTarget } from '../../src/archive/target/index.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
@@ -11,7 +11,7 @@ import { entryPoint } from '../support/member-process.js'
 import { StartedProcess } from '../support/started-process.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
-import { outputOf, restoreOneOfTwo } from './archived-records.js'
+import { outputOf } from './archived-records.js'
 import { packFixture } from './fixture.js'
 
 const [fixture] = process.argv.slice(2)
@@ -64,7 +64,6 @@ rmSync(settings['data-dir'], { recursive: true })
 await outputOf(`recover --config-file ${file} --yes`)
 await using recovered = await start()
 await append('second')
-await restoreOneOfTwo(folder.path, 'a')
 await append('third')
 await recovered.stop()
 packFixture(fixture, 'level', archive)

@@ -84,25 +84,19 @@ const snapshot = {
     },
     {
       name: 'restore',
-      summary: "Create a new member's data directory from a snapshot or a continuous backup",
+      summary: "Create a new member's data directory from a snapshot",
       details:
         `${fileKinds} To restore a cluster, restore every member from the same file. ` +
-        'Topic records are restored from <file>.records, if it exists.\n\n' +
+        'Topic records are restored from <file>.records, if it exists. For a continuous backup, use recover.\n\n' +
         'Accepts the server flags for member identity and data location: --name, --data-dir, ' +
         '--wal-dir, --engine, --initial-cluster, --initial-advertise-peer-urls and ' +
         '--initial-cluster-token, or reads them from --config-file.',
-      operands: [['[file]', 'File name or s3://bucket/key, unless --from is given']],
+      operands: [['[file]', file[1]]],
       flags: [
-        flag(
-          '--from <url>',
-          'Restore the continuous backup in this directory or s3://bucket/prefix',
-        ),
-        flag(
-          '--to <time>',
-          'With --from, restore this time or revision, such as 15m (ago) or 2026-03-01T14:30 ' +
-            '(default: the latest state)',
-        ),
-        flag('--timeline <id>', 'With --from, the timeline to restore if there are several'),
+        // These are rejected with the matching `recover` command.
+        flag('--from <url>', 'Use recover').hideHelp(),
+        flag('--to <time>', 'Use recover').hideHelp(),
+        flag('--timeline <id>', 'Use recover').hideHelp(),
         flag(
           '--bump-revision <number>',
           'Amount to add to the restored revision, so that revisions cached by clients are older ' +
@@ -119,7 +113,7 @@ const snapshot = {
       name: 'list',
       summary: 'Show the periods that a continuous backup can restore',
       details:
-        'Prints the timelines, periods and gaps, with revisions and times that restore --to and ' +
+        'Prints the timelines, periods and gaps, with revisions and times that recover --to and ' +
         'export --at accept.',
       operands: [['<url>', 'Backup directory or s3://bucket/prefix', 'not-empty']],
       flags: [

@@ -6,7 +6,6 @@ import {
   replayArchive,
   verifyArchive,
 } from '../../../src/archive/replay/index.js'
-import { agreeOnPoint } from '../../../src/archive/replay/restore-agreement.js'
 import { SpillingEngine } from '../../../src/archive/replay/spilling-engine.js'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
@@ -346,50 +345,6 @@ test('small entries that write large values are committed in small batches', asy
   const commit = vi.spyOn(engine, 'commit')
   expect((await replayArchive({ target, workspace: { engine } })).revision).toBe(22)
   expect(Math.max(...commit.mock.calls.map(([rows]) => rows.size))).toBeLessThan(10)
-})
-
-test('members agree on a point, which binds only those that have not restored it, for an hour', async () => {
-  const { target } = await setUp()
-  let nowMs = 0
-  let revision = 0
-  const agree = (member: string, request = 'latest') => {
-    const through = { index: 1, term: 1, revision: ++revision, timeMs: 0 }
-    const choice = { chosenBy: member, chosenAtMs: ++nowMs, timeline: 't', snapshot: 's', through }
-    return agreeOnPoint({
-      target,
-      request,
-      member,
-      choose: () => choice,
-      nowMs: () => nowMs,
-      wait: noPause,
-    })
-  }
-  const chooser = async (member: string, request?: string) =>
-    (await agree(member, request)).choice.chosenBy
-  const [a, ...others] = await Promise.all([agree('a'), agree('b'), agree('c')])
-  for (const { choice } of others) expect(choice).toEqual(a.choice)
-  // An interrupted restore is repeated with the same point.
-  expect((await agree('b')).choice).toEqual(a.choice)
-  expect(await chooser('c', 'another request')).toBe('c')
-  await others[0]?.finish()
-  expect([await chooser('b'), await chooser('a')]).toEqual(['b', 'b'])
-  nowMs += 3_600_000
-  expect([await chooser('c'), await chooser('a')]).toEqual(['c', 'c'])
-  expect(await target.list('restores')).toHaveLength(3)
-})
-
-test("a member follows a point that 0.4.0 recorded, and rejects a newer release's", async () => {
-  const { target } = await setUp()
-  const options = { target, request: 'latest', member: 'b', nowMs: () => 5, wait: noPause }
-  const agree = () => agreeOnPoint({ ...options, choose: expect.unreachable })
-  const prefix = 'restores/5e1e2bcac305958b-1'
-  const released =
-    '{"choice":{"chosenBy":"a","chosenAtMs":1,"timeline":"t","snapshot":"s","through":{"index":1,"term":1,"revision":7,"timeMs":0}},"stage":"agreed","writtenAtMs":1}\n'
-  await target.put(`${prefix}-a`, Buffer.from(released))
-  expect((await agree()).choice.through.revision).toBe(7)
-  expect(JSON.parse(String(await target.get(`${prefix}-b`)))).toMatchObject({ format: 1 })
-  await target.put(`${prefix}-a`, Buffer.from('{"format":2}'))
-  await expect(agree()).rejects.toMatchObject({ code: 'program-too-old' })
 })
 
 test('verification does not report what retention deletes meanwhile', async () => {

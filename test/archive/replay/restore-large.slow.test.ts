@@ -3,15 +3,14 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { restoredPosition } from '../../../src/consensus/driver/index.js'
-import { restoreFromArchive } from '../../../src/extras/backup/restore/restore-archive.js'
-import { readConfiguration } from '../../../src/member/configuration/index.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
 import { readRows } from '../../../src/store/mvcc/rows/row-reader.js'
 import { isChangeRow, quotaRow } from '../../../src/store/mvcc/rows/rows.js'
 import { system } from '../../../src/system/index.js'
 import { Command, SetQuota } from '../../../src/wire/index.js'
 import { operation } from '../../store/mvcc/state-harness.js'
 import { createMetastore } from '../../support/embedded-server.js'
-import { snapshotCommand } from '../../support/snapshot-command.js'
+import { restoreArchive } from '../../support/restore-archive.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { ArchivedState, at } from '../archived-state.js'
 
@@ -32,16 +31,16 @@ async function setUp(keys: number) {
   }
   await cluster.segment(at(50, operation.deleteRange('k0', '')))
   const dataDirectory = `${folder.path}/data`
-  const flags = new Map([['data-dir', dataDirectory]])
-  const { configuration } = readConfiguration({ flags, environment: {}, readFile: () => '' })
   const steps = new Set<string>()
-  const restore = (raisedBy: number, openEngine: typeof system.disk.openEngine) =>
-    restoreFromArchive({
+  const restore = (
+    openEngine = system.disk.openEngine,
+    directory = dataDirectory,
+    keepsHistory = true,
+  ) =>
+    restoreArchive(`${folder.path}/archive`, directory, {
       environment: { ...system, disk: { ...system.disk, openEngine } },
-      configuration,
-      target,
-      raisedBy,
-      point: { kind: 'latest' },
+      // Watches on an unrelated copy must not resume, so the history is dropped.
+      otherCopies: () => (keepsHistory ? [] : [{ revision: 60, timeMs: 60, isUnrelated: true }]),
       onProgress: (step) => steps.add(step),
     })
   return { ...folder, dataDirectory, restore, steps }
@@ -62,19 +61,23 @@ test.each([
   {
     name: 'a few keys leave their history behind',
     keys: 4,
-    raisedBy: 100,
+    keepsHistory: false,
     changes: 4,
     databases: 2,
   },
-  { name: 'much data is written once', keys: 40, raisedBy: 100, changes: 40, databases: 1 },
-  { name: 'kept history is written once', keys: 4, raisedBy: 0, changes: 49, databases: 1 },
-])('$name', async ({ keys, raisedBy, changes, databases }) => {
+  { name: 'much data is written once', keys: 40, keepsHistory: false, changes: 40, databases: 1 },
+  { name: 'kept history is written once', keys: 4, keepsHistory: true, changes: 50, databases: 1 },
+])('$name', async ({ keys, keepsHistory, changes, databases }) => {
   await using set = await setUp(keys)
   let opened = 0
-  const restored = await set.restore(raisedBy, (options) => {
-    opened++
-    return system.disk.openEngine(options)
-  })
+  const restored = await set.restore(
+    (options) => {
+      opened++
+      return system.disk.openEngine(options)
+    },
+    set.dataDirectory,
+    keepsHistory,
+  )
   expect([opened, restored.leases]).toEqual([databases, 1])
   expect(set.steps.has('scanning')).toBe(databases === 1)
   const rows = await rowsIn(set.dataDirectory)
@@ -83,7 +86,7 @@ test.each([
   for (const start of [1, 2]) {
     await using server = await createMetastore({ dataDirectory: set.dataDirectory })
     const { header } = await server.store.put({ key: Buffer.from('new'), value: Buffer.from('') })
-    expect(header.revision).toBe(50 + raisedBy + start)
+    expect(header.revision).toBe(50 + defaultRaise + start)
     const { kvs } = await server.store.range({ key: Buffer.from('k'), rangeEnd: Buffer.from('l') })
     expect(kvs.map(({ value, modRevision }) => `${value}` === valueOfPut(modRevision - 2))).toEqual(
       Array(keys - 1).fill(true),
@@ -94,12 +97,12 @@ test.each([
 test('a restore that fills the disk says what it needs, and can be repeated', async () => {
   await using set = await setUp(4)
   await expect(
-    set.restore(0, () => Promise.reject(new MetastoreError('no-space'))),
+    set.restore(() => Promise.reject(new MetastoreError('no-space'))),
   ).rejects.toMatchObject({
     code: 'no-space',
     message: expect.stringMatching(/needs about [1-3]\d\d MiB free .* a quota applies/),
   })
-  expect((await set.restore(0, system.disk.openEngine)).revision).toBe(50)
+  expect((await set.restore()).replayed.revision).toBe(50)
 })
 
 test("a restore that is killed as it moves the replay's database starts no member, and can be repeated", async () => {
@@ -116,13 +119,15 @@ test("a restore that is killed as it moves the replay's database starts no membe
     keepAs('after')
   })
   onTestFinished(() => spy.mockRestore())
-  await set.restore(0, system.disk.openEngine)
+  await set.restore()
+  // The last row is at the raised revision, which each restore raises further.
+  const changesIn = async (directory: string) =>
+    (await rowsIn(directory)).filter(isChangeRow).slice(0, -1)
   for (const dataDirectory of [`${set.path}/before`, `${set.path}/after`]) {
     await expect(createMetastore({ dataDirectory })).rejects.toThrow(
       /(unfinished|interrupted) restore/,
     )
-    const flags = [`--from=${set.path}/archive`, `--data-dir=${dataDirectory}`, '--bump-revision=0']
-    expect(await snapshotCommand('restore', ...flags)).toEqual([0, expect.any(String)])
-    expect(await rowsIn(dataDirectory)).toEqual(await rowsIn(set.dataDirectory))
+    await set.restore(system.disk.openEngine, dataDirectory)
+    expect(await changesIn(dataDirectory)).toEqual(await changesIn(set.dataDirectory))
   }
 })

@@ -6,6 +6,7 @@ import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { decodeTopic, topicKey } from '../../../src/topics/controller/index.js'
 import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
 import { createMetastore } from '../../support/embedded-server.js'
+import { restoreArchive } from '../../support/restore-archive.js'
 import { serveMember } from '../../support/served-member.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -48,8 +49,8 @@ test('the newest usable records are restored, and no consumer is left ahead of t
   await using folder = await temporaryFolder('archive-records')
   const archive = `${folder.path}/archive`
   const [oldest, older, ...newer] = await archiveTopic(folder.path)
-  const restore = (name: string, source = `--from=${archive}`) =>
-    snapshotCommand('restore', source, `--data-dir=${folder.path}/${name}`)
+  const restore = (name: string) => restoreArchive(archive, `${folder.path}/${name}`)
+  const threeFrom = (name: string) => ({ records: 3, path: `${archive}/${name}.records` })
   const offsetsIn = async (name: string) => {
     await using server = await createMetastore({ dataDirectory: `${folder.path}/${name}` })
     const { kvs } = await server.store.range({ key: Buffer.from(consumerKey) })
@@ -57,26 +58,29 @@ test('the newest usable records are restored, and no consumer is left ahead of t
   }
 
   for (const name of newer) await rm(`${archive}/${name}.records`, { force: true })
-  expect((await restore('missing'))[1]).toContain(`3 records in 1 topic from ${archive}/${older}`)
+  expect((await restore('missing')).records).toMatchObject(threeFrom(older))
   expect(await offsetsIn('missing')).toEqual({ 0: 2, 1: 0 })
 
-  expect((await restore('file', `${archive}/${newer[0]}`))[1]).toContain('offsets of 1 consumer')
+  const words = [`${archive}/${newer[0]}`, `--data-dir=${folder.path}/file`]
+  expect((await snapshotCommand('restore', ...words))[1]).toContain('offsets of 1 consumer')
   expect(await offsetsIn('file')).toEqual({ 0: 0, 1: 0 })
 
   // As retention leaves the last snapshot with records.
   const manifests = await readdir(`${archive}/continuous`)
   await rm(`${archive}/continuous/${manifests.find((name) => name.includes(oldest))}`)
   await writeFile(`${archive}/${older}.records`, 'damaged')
-  const [, printed] = await restore('plain')
-  expect(printed).toContain(`3 records in 1 topic from ${archive}/${oldest}`)
-  expect(printed).toContain(`used older topic records: ${archive}/${older}`)
+  const { records, warnings } = await restore('plain')
+  expect(records).toMatchObject(threeFrom(oldest))
+  expect(warnings.join()).toContain(`used older topic records: ${archive}/${older}`)
 
   await rm((await openTarget(archive)).locate('owners'), { recursive: true })
-  expect(await restore('damaged')).toEqual([0, expect.stringContaining(`${older}.records`)])
+  expect((await restore('damaged')).warnings.join()).toContain(`${older}.records`)
   for (const name of manifests.filter((each) => each.includes('-records-')))
     await rm(`${archive}/continuous/${name}`, { recursive: true })
   await rm(`${archive}/${older}.records`)
-  expect((await restore('unowned'))[1]).toContain(`${oldest} has topic records, but is not known`)
+  expect((await restore('unowned')).warnings.join()).toContain(
+    `${oldest} has topic records, but is not known`,
+  )
 })
 
 test('a file is not restored while an unreadable backup could hide used revisions', async () => {

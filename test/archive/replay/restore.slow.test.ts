@@ -1,8 +1,9 @@
-import { copyFile, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { copyFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import {
   encodeRun,
   listRestores,
+  type Point,
   readCatalogue,
   readLineage,
   restoreLineageKey,
@@ -14,6 +15,8 @@ import { TopicsService } from '../../../src/wire/generated/services.js'
 import { PutRequest } from '../../../src/wire/index.js'
 import { operation } from '../../store/mvcc/state-harness.js'
 import { createMetastore } from '../../support/embedded-server.js'
+import { restoreArchive } from '../../support/restore-archive.js'
+import { runLine } from '../../support/run-command.js'
 import { serveMember } from '../../support/served-member.js'
 import { snapshotCommand } from '../../support/snapshot-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -36,48 +39,25 @@ async function setUp() {
   const cluster = await ArchivedState.open(await openTarget(archive))
   await cluster.base()
   await cluster.segment(put(1000), put(2000))
-  const restore = (directory: string, ...flags: string[]) =>
-    snapshotCommand(
-      'restore',
-      '--from',
-      archive,
-      '--data-dir',
-      `${folder.path}/${directory}`,
-      ...flags,
-    )
-  const restoreMember = (directory: string, ...flags: string[]) =>
-    restore(directory, ...memberFlags(directory), ...flags)
-  const clusterIdOf = async (directory: string) =>
-    JSON.parse(await readFile(`${folder.path}/${directory}/member.json`, 'utf8')).clusterId
-  return { ...folder, archive, cluster, restore, restoreMember, clusterIdOf }
+  const restore = (directory: string, point: Point = { kind: 'latest' }) =>
+    restoreArchive(archive, `${folder.path}/${directory}`, { point, timeline: 'a' })
+  return { ...folder, archive, cluster, restore }
 }
 
-test('members restore the same point of a growing archive, or else get different cluster IDs', async () => {
-  await using set = await setUp()
-  expect(await set.restoreMember('a1')).toEqual([
-    0,
-    expect.stringContaining('to revision 3 of 1970'),
-  ])
-  await set.cluster.segment(put(3000))
-  const [, followed] = await set.restoreMember('b1')
-  expect(followed).toMatch(
-    /to revision 3 .*followed the point that member a .*grown to revision 4/s,
-  )
-  expect(await set.clusterIdOf('b1')).toBe(await set.clusterIdOf('a1'))
-  const [, again] = await set.restoreMember('b2', '--json')
-  expect(again).toContain('"restoredRevision":4,"restoredTime":"1970-01-01T00:00:03.000Z"')
-  expect(await set.clusterIdOf('b2')).not.toBe(await set.clusterIdOf('a1'))
-})
+const toRevision = (revision: number): Point => ({ kind: 'revision', revision })
+const toTime = (timeMs: number): Point => ({ kind: 'time', timeMs })
 
-test("members agree on a past time after the archive's end, and say where it ends", async () => {
+test("a restore to a past time after the archive's end says where it ends", async () => {
   await using set = await setUp()
-  const restored = [0, expect.stringMatching(/to revision 3 .*the archive ends at revision 3 /s)]
-  expect(await set.restoreMember('a1', '--to', '2000-01-01')).toEqual(restored)
-  await set.cluster.segment(put(3000))
-  const followed = await set.restoreMember('b1', '--to', '2000-01-01')
-  expect(followed).toEqual(restored)
-  expect(followed[1]).toContain('grown to revision 4')
-  expect(await set.clusterIdOf('b1')).toBe(await set.clusterIdOf('a1'))
+  const [port] = await freePorts(1)
+  const member = `--initial-advertise-peer-urls=http://127.0.0.1:${port} --yes`
+  const recover = (name: string, to: string) =>
+    runLine(`recover --from ${set.archive} --data-dir ${set.path}/${name} ${member} --to ${to}`, {})
+  expect(await recover('late', '2000-01-01')).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('the archive ends at revision 3 '),
+  })
+  expect(await recover('within', '1970-01-01T00:00:01.5Z')).toMatchObject({ code: 0, err: '' })
 })
 
 /** Adds what a restored cluster has archived, as far as a listing shows it. */
@@ -88,28 +68,14 @@ async function addTimeline({ cluster: { target } }, clusterId: string, revision:
   await target.put(key, bytes)
 }
 
-const to = (revision: number) => ['--timeline=a', `--to=${revision}`]
 const raisedTo = (revision: number) => [0, expect.stringContaining(`\nrevision ${revision}\n`)]
 
-test('a second restore reuses no revision, and a late member of the first keeps its own', async () => {
+test('a second restore reuses no revision of a first, whether or not that has archived anything', async () => {
   await using set = await setUp()
-  expect(await set.restoreMember('a1', ...to(3))).toEqual(raisedTo(1_000_000_003))
-  await addTimeline(set, await set.clusterIdOf('a1'), 1_000_000_020)
-  expect(await set.restoreMember('b1', ...to(3))).toEqual(raisedTo(1_000_000_003))
-  for (const directory of ['a2', 'b2']) {
-    expect(await set.restoreMember(directory, ...to(3))).toEqual(raisedTo(2_000_000_003))
-  }
-  expect(await set.restore('single', ...to(2))).toEqual(raisedTo(3_000_000_002))
-  expect(await set.restore('kept', ...to(2), '--bump-revision', '0')).toEqual(raisedTo(2))
-})
-
-test('a second restore avoids the revisions of a first that never archived anything', async () => {
-  await using set = await setUp()
-  expect(await set.restore('first')).toEqual(raisedTo(1_000_000_003))
-  expect(await set.restore('second')).toEqual(raisedTo(2_000_000_003))
-  for (const member of ['a', 'b']) {
-    expect(await set.restoreMember(member)).toEqual(raisedTo(3_000_000_003))
-  }
+  expect((await set.restore('first')).revision).toBe(1_000_000_003)
+  expect((await set.restore('second')).revision).toBe(2_000_000_003)
+  await addTimeline(set, 'c'.repeat(16), 3_000_000_020)
+  expect((await set.restore('third', toRevision(2))).revision).toBe(4_000_000_002)
 })
 
 test("a restore from an archive's snapshot records its parent, and sees earlier restores", async () => {
@@ -152,40 +118,13 @@ test('a restore from a scheduled snapshot avoids the revisions of newer ones, or
   expect(printed).toMatch(/\nrevision 1000000003\n.*--bump-revision 2000000000,/)
 })
 
-test('with read-only access, the token tells a late member from a second restore', async () => {
+test('a restore from a read-only archive warns that it leaves no record', async () => {
   await using set = await setUp()
   await writeFile(`${set.archive}/restores`, '')
-  expect((await set.restoreMember('a1', ...to(3)))[1]).toMatch(
-    /cannot record the parent.* --bump-revision 2000000000 /,
-  )
-  await addTimeline(set, await set.clusterIdOf('a1'), 1_000_000_020)
-  const late = await set.restoreMember('b1', ...to(3))
-  expect(late).toEqual(raisedTo(1_000_000_003))
-  expect(late[1]).toContain('give every member a new --initial-cluster-token')
-  const again = await set.restoreMember('a2', ...to(3), '--initial-cluster-token=new')
-  expect(again).toEqual(raisedTo(2_000_000_003))
-})
-
-test('history is restored only if the revision is not bumped', async () => {
-  await using set = await setUp()
-  await set.cluster.segment(at(3000, operation.put('gone', '')))
-  await set.cluster.segment(at(4000, operation.deleteRange('gone', '')))
-  expect((await set.restore('bumped'))[1]).toContain('restored 1 change ')
-  expect((await set.restore('whole', '--bump-revision', '0'))[1]).toContain('restored 4 changes ')
-})
-
-test('without a place to record the point, a cluster needs a fixed one', async () => {
-  await using set = await setUp()
-  await writeFile(`${set.archive}/restores`, '')
-  for (const flags of [[], ['--to', '2000-01-01']]) {
-    expect(await set.restoreMember('a', ...flags)).toEqual([
-      1,
-      expect.stringMatching(/give every member .* --to 3\n/),
-    ])
-  }
-  expect(await set.restoreMember('a', '--to', '3')).toEqual([
-    0,
-    expect.stringContaining('revision 1000000003'),
+  const { revision, warnings } = await set.restore('data')
+  expect([revision, warnings]).toEqual([
+    1_000_000_003,
+    [expect.stringContaining('cannot record the parent')],
   ])
 })
 
@@ -194,28 +133,16 @@ test('a point that cannot be restored is an error that leaves nothing behind', a
   const damaged = await set.cluster.segment(put(3000))
   await set.cluster.segment(put(4000))
   await set.cluster.target.put(damaged, (await set.cluster.target.get(damaged)).subarray(0, -1))
-  for (const [flags, last] of [
-    [[], 3],
-    [['--to', '6'], 5],
-    [['--to', '2999-01-01'], 5],
+  for (const [point, last] of [
+    [undefined, 3],
+    [toRevision(6), 5],
+    [toTime(Date.UTC(2999, 0)), 5],
   ] as const) {
     const advice = `the last point that can be restored is revision ${last} `
-    expect(await set.restore('data', ...flags)).toEqual([1, expect.stringContaining(advice)])
+    await expect(set.restore('data', point)).rejects.toThrow(advice)
   }
-  expect(await set.restore('data', 'file.db')).toEqual([2, expect.stringContaining('not both')])
-  expect(await snapshotCommand('restore', 'file.db', '--to', '3')).toEqual([
-    2,
-    expect.stringContaining('needs --from'),
-  ])
   expect(await readdir(set.path)).toEqual(['archive'])
-  const [, printed] = await set.restore(
-    'data',
-    '--to',
-    '1970-01-01T00:00:01.5Z',
-    '--bump-revision',
-    '0',
-  )
-  expect(printed).toMatch(/restoring \[#+\] 100%.*\nrevision 2\n$/s)
+  expect((await set.restore('data', toTime(1500))).replayed.revision).toBe(2)
   expect(await readdir(`${set.path}/data`)).not.toContain('restoring')
 })
 
@@ -259,14 +186,10 @@ test("topics are as of the point, with the records of the archive's snapshot", a
     )
     await waitFor('the changes are archived', async () => (await end()) >= (header?.revision ?? 0))
   }
-  const [, printed] = await snapshotCommand(
-    'restore',
-    '--from',
-    archive,
-    '--data-dir',
-    dataDirectory,
-  )
-  expect(printed).toMatch(/restored 1 record in 2 topics from .*archive/)
+  expect(await restoreArchive(archive, dataDirectory)).toMatchObject({
+    topics: 2,
+    records: { records: 1 },
+  })
   await using server = await createMetastore({ dataDirectory })
   using client = new TopicsClient(server.endpoints[0] ?? '')
   expect(await client.read('kept', 0)).toEqual(['saved'])

@@ -2,6 +2,7 @@ import { execFile, execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { KvService } from '../../../src/wire/generated/services.js'
 import { CompactionRequest } from '../../../src/wire/index.js'
 import { archivedThrough, currentRevision } from '../../support/archive-progress.js'
@@ -103,20 +104,21 @@ async function measureRestores(
   sizes: readonly number[],
 ): Promise<Measurement[]> {
   if (subject.program === undefined) return []
-  const server = await subject.start(folder, { flags: backupFlags(folder) })
-  try {
-    const measurements: Measurement[] = []
-    let revision = await archivedThrough(server.endpoint)
-    for (const size of sizes) {
-      const puts = fillOf({ kind: 'scattered puts', keys: liveKeys }, size - revision)
+  const fillTo = async (size: number) => {
+    const server = await subject.start(folder, { flags: backupFlags(folder) })
+    try {
+      const missing = size - (await archivedThrough(server.endpoint))
+      const puts = fillOf({ kind: 'scattered puts', keys: liveKeys }, missing)
       await compactDuring(server.endpoint, generator.measure(server.port, puts))
-      revision = await archivedThrough(server.endpoint)
-      measurements.push(...(await measureRestore(subject, folder, revision)))
+      return await archivedThrough(server.endpoint)
+    } finally {
+      await server.stop()
     }
-    return measurements
-  } finally {
-    await server.stop()
   }
+  const measurements: Measurement[] = []
+  for (const size of sizes)
+    measurements.push(...(await measureRestore(subject, folder, await fillTo(size))))
+  return measurements
 }
 
 /** Keeps the store's size constant while the archive grows. */
@@ -136,14 +138,17 @@ async function compactDuring(endpoint: string, load: Promise<unknown>): Promise<
   }
 }
 
+/** The archive's server must be stopped, or `recover` finds it and changes nothing. */
 export async function measureRestore(
   { program = '', launch }: Setup['subject'],
   folder: string,
   revision: number,
   flags: readonly string[] = [],
 ): Promise<Measurement[]> {
+  const [port] = await freePorts(1)
   const from = [
     ...flags,
+    `--initial-advertise-peer-urls=http://127.0.0.1:${port}`,
     '--from',
     join(folder, 'archive'),
     '--data-dir',
@@ -152,14 +157,15 @@ export async function measureRestore(
   const restoring = run(process.execPath, [
     ...(launch?.nodeFlags ?? []),
     program,
-    'snapshot',
-    'restore',
+    'recover',
     ...from,
+    '--yes',
     '--json',
   ])
   const memory = peakMemoryMib(restoring.child)
   const { figure: tookMs, cpuMs = Number.NaN } = await timedCommand(() => restoring)
-  const { restoredRevision } = JSON.parse((await restoring).stdout)
+  const { sources } = JSON.parse((await restoring).stdout)
+  const restoredRevision = sources.find(({ kind }) => kind === 'backup').revision
   if (restoredRevision !== revision) throw new Error(`restored ${restoredRevision} of ${revision}`)
   return [{ figure: (revision * 1000) / tookMs, cpuMs: cpuMs / revision }, { figure: await memory }]
 }

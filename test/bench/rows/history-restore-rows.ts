@@ -1,13 +1,11 @@
-import { execFile, execFileSync } from 'node:child_process'
-import { rm } from 'node:fs/promises'
+import { execFileSync } from 'node:child_process'
+import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { archivedThrough } from '../../support/archive-progress.js'
 import type { Setup } from '../group.js'
 import { fillOf } from '../load/jobs.js'
 import type { Measurement, RunTime, Step } from '../measurement.js'
 
-const run = promisify(execFile)
 const liveKeys = 10_000
 /** With `--seconds 10`, this is a week of one write per second. */
 const revisionsPerSecond = 60_480
@@ -51,9 +49,9 @@ async function measure(
     const kib = Number.parseInt(execFileSync('du', ['-sk', data], { encoding: 'utf8' }), 10)
     return [{ figure: tookMs }, { figure: kib / 1024 }]
   }
+  const snapshot = (await readdir(join(folder, 'archive'))).findLast((name) => name.endsWith('.db'))
   const dropped = await timed(async () => {
-    const restore = ['snapshot', 'restore', '--from', join(folder, 'archive'), '--data-dir', data]
-    await run(process.execPath, [...(subject.launch?.nodeFlags ?? []), subject.program, ...restore])
+    await subject.restore(join(folder, 'archive', snapshot), data)
     return subject.start(folder)
   })
   const kept = await timed(() => subject.start(folder, { flags: [...flags, '--restore-if-empty'] }))

@@ -158,37 +158,35 @@ function restoreStep(sizes: readonly [number, number]): Step<Setup> {
       { name: 'record restore, peak memory ratio', unit: '×' },
     ],
     async measure({ subject, folder }) {
-      const server = await subject.start(folder, {
-        flags: [...backupFlags(folder), includeRecords],
-      })
-      const client = new RawClient(server.endpoint)
-      try {
-        await archivedThrough(server.endpoint)
-        const creation = CreateTopicRequest.create({
-          name: topic,
-          partitions,
-          replicationFactor: 1,
-        })
-        await client.call(TopicsService.createTopic, creation)
-        const records = randomRecords(100)
-        const peaks: Measurement[] = []
-        let bytes = 0
-        for (const size of sizes) {
+      const records = randomRecords(100)
+      const creation = CreateTopicRequest.create({ name: topic, partitions, replicationFactor: 1 })
+      let bytes = 0
+      const fillTo = async (size: number) => {
+        const flags = [...backupFlags(folder), includeRecords]
+        const server = await subject.start(folder, { flags })
+        const client = new RawClient(server.endpoint)
+        try {
+          await archivedThrough(server.endpoint)
+          if (bytes === 0) await client.call(TopicsService.createTopic, creation)
           for (; bytes < size; bytes += partitions * records.length * recordBytes)
             await Promise.all(
               Array.from({ length: partitions }, (_, at) => append(client, at, records)),
             )
           await caughtUp(client)
-          const revision = await archivedThrough(server.endpoint)
-          const [, peak] = await measureRestore(subject, folder, revision)
-          await removeRestored(join(folder, `at-${revision}`), size)
-          peaks.push(peak)
+          return await archivedThrough(server.endpoint)
+        } finally {
+          client.close()
+          await server.stop()
         }
-        return [...peaks, { figure: peaks[1].figure / peaks[0].figure }]
-      } finally {
-        client.close()
-        await server.stop()
       }
+      const peaks: Measurement[] = []
+      for (const size of sizes) {
+        const revision = await fillTo(size)
+        const [, peak] = await measureRestore(subject, folder, revision)
+        await removeRestored(join(folder, `at-${revision}`), size)
+        peaks.push(peak)
+      }
+      return [...peaks, { figure: peaks[1].figure / peaks[0].figure }]
     },
   }
 }

@@ -96,7 +96,7 @@ const failures = [
   ['topic reassign t a a', 'exactly 1 distinct broker'],
   ['topic accept-loss t --partition 0', 'is not lost'],
   ['snapshot restore ~/in.json --data-dir ~/data', 'in.json'],
-  ['snapshot restore --from ~ --data-dir ~/data', 'no continuous backup'],
+  ['recover --from ~ --data-dir ~/data', 'no continuous backup'],
   ['recover --from ~/in.json --data-dir ~/data', 'in.json'],
   ['mirror', 'pass --overwrite'],
   ['member remove a', 'is the only voter'],

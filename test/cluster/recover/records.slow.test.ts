@@ -1,5 +1,4 @@
 // test/s3/records.test.ts has the loss of all disks.
-import { renameSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { entryPoint } from '../../support/member-process.js'
 import { prefix } from '../bystanders/bystanders.js'
@@ -93,27 +92,3 @@ test('recover --to keeps the records from before a deletion', { timeout }, async
   records.keepRounds(1)
   await records.expectContinued()
 })
-
-test.for(['with', 'without'])(
-  'three members restore the same records from a growing archive, %s --to',
-  { timeout },
-  async (mode) => {
-    const incident = await Incident.start()
-    const { operator } = incident
-    const { path, backupUrl } = operator.folders
-    const records = await OwedRecords.create(operator)
-    const to = mode === 'with' ? ` --to ${await passedMoment()}` : ''
-    for (const name of names) {
-      await records.append()
-      await records.archived()
-      const member = `--config-file ${path(name)}/metastore.yaml --data-dir ${path(name)}/restored`
-      await operator.run(`snapshot restore --from ${backupUrl} ${member}${to}`)
-    }
-    await incident.lose(...names)
-    for (const name of names) renameSync(path(`${name}/restored`), path(`${name}/data`))
-
-    await Promise.all(names.map((name) => operator.startMember(name)))
-    records.keepRounds(to ? 1 : 2)
-    await records.expectContinued()
-  },
-)

@@ -1,34 +1,11 @@
 import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
-import { restoreFromArchive } from '../../../src/extras/backup/restore/restore-archive.js'
 import { restoreFromFile } from '../../../src/extras/backup/restore/restore-file.js'
-import { bucketUrl } from '../world/bucket.js'
+import type { SimulatedBucket } from '../world/bucket.js'
 import { configurationOf, type SimulatedMachine } from '../world/machine.js'
 
-/** Runs `snapshot restore --from` on a machine. Returns undefined if it is killed. */
-export function runRestore(
-  machine: SimulatedMachine,
-  flags: readonly string[],
-  { timeline, keyFile }: { timeline?: string; keyFile?: string } = {},
-) {
-  return machine.runCommand(async (environment) => {
-    const restored = await restoreFromArchive({
-      environment,
-      configuration: configurationOf(flags),
-      raisedBy: defaultRaise,
-      target: await environment.openBackupTarget(bucketUrl, {
-        keyFile,
-        files: machine.disk,
-        random: environment.random,
-      }),
-      timeline,
-      point: { kind: 'latest' },
-      relativeText: undefined,
-      signal: undefined,
-      onProgress: () => {},
-    })
-    await restored.planned.finish?.()
-    return restored
-  })
+/** The newest snapshot file in a bucket. */
+export function newestSnapshot({ objects }: SimulatedBucket): Buffer {
+  return objects.get([...objects.keys()].sort().findLast((name) => name.endsWith('.db')))
 }
 
 /** Copies a snapshot to a machine, and runs `snapshot restore` on it. Returns undefined if it is killed. */

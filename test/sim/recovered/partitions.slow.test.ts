@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { runRestore } from '../archive/restore-command.js'
+import { newestSnapshot, runFileRestore } from '../archive/restore-command.js'
 import { put, read } from '../scenarios/requests.js'
 import { bucketUrl, swapObjects } from '../world/bucket.js'
 import { dataDirectory } from '../world/machine.js'
@@ -233,7 +233,7 @@ test('a machine without replicas shows a second recovery that a held partition h
 })
 
 test('a plan says if the backup has records only from before a snapshot restore', async () => {
-  const site = await TopicSite.open({ flags: recordFlags, names: 'a' })
+  const site = await TopicSite.open({ flags: [...recordFlags, '--backup-every=3s'], names: 'a' })
   await site.append('first')
   await site.cluster.advance(settleMs)
   const { cluster } = site
@@ -243,7 +243,9 @@ test('a plan says if the backup has records only from before a snapshot restore'
   }
   cluster.wipeDisk('a')
   const flags = [...cluster.flagsOf('a'), '--initial-cluster-token=restored']
-  await cluster.complete(runRestore(cluster.machine('a'), flags))
+  await cluster.complete(
+    runFileRestore(cluster.machine('a'), flags, newestSnapshot(cluster.bucket)),
+  )
   cluster.bucket.isUnreachable = () => true
   await site.serve('a')
   await cluster.advance(settleMs)

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest'
-import { runRestore } from '../archive/restore-command.js'
+import { newestSnapshot, runFileRestore } from '../archive/restore-command.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
@@ -13,6 +13,9 @@ const backupFlags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
 const data = { 'data/in-snapshot': 'first', 'data/in-log': 'second' }
 
 let lost: SimulatedCluster
+let archive: Map<string, Buffer>
+/** A later one, which has both keys. */
+let snapshot: Buffer
 
 beforeAll(async () => {
   lost = await SimulatedCluster.start({ flags: [...backupFlags, '--backup-every=10s'] })
@@ -20,12 +23,15 @@ beforeAll(async () => {
   await lost.advance(11_000)
   await put(lost, 'a', 'data/in-log', 'second')
   await lost.advance(7000)
+  archive = new Map(lost.bucket.objects)
+  await lost.advance(10_000)
+  snapshot = newestSnapshot(lost.bucket)
 })
 
 /** Empty machines beside the lost cluster's archive. */
 async function emptied(seed: number, flags: string[]): Promise<Recovery> {
   const cluster = new SimulatedCluster({ seed, flags: [...backupFlags, ...flags] })
-  for (const [name, contents] of lost.bucket.objects) cluster.bucket.objects.set(name, contents)
+  for (const [name, contents] of archive) cluster.bucket.objects.set(name, contents)
   await cluster.advance(lost.clock.nowMs() + 1000)
   return new Recovery(cluster, names, data)
 }
@@ -47,7 +53,7 @@ test.each(crashesOf(['a']))(
       const recovery = await emptied(point, flags)
       const { cluster } = recovery
       const restore = (name: string) =>
-        runRestore(cluster.machine(name), [...clusterFlags(name, names), ...flags])
+        runFileRestore(cluster.machine(name), [...clusterFlags(name, names), ...flags], snapshot)
       const machine = cluster.machine('a')
       const first = restore('a')
       await cluster.until(() => machine.disk.changes >= point || machine.process === undefined)

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { currentKey } from '../../../src/archive/format/index.js'
 import { toHexId } from '../../../src/base/ids.js'
 import { defaultRaise, restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
-import { runRestore } from '../archive/restore-command.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
@@ -129,7 +128,7 @@ test.each([
   expect(await problemsOf(cluster)).not.toContain('backup-not-current')
 })
 
-test.each(['automatic', 'archive', 'file'])(
+test.each(['automatic', 'file'])(
   'repeated %s restores become current and raise the term',
   async (how) => {
     const cluster = await start()
@@ -145,7 +144,6 @@ test.each(['automatic', 'archive', 'file'])(
       const { term } = cluster.store('a').getRaftStatus()
       lose(cluster)
       cluster.bucket.isUnreachable = () => false
-      if (how === 'archive') await cluster.complete(runRestore(machine, restoreFlags))
       if (how === 'file') {
         machine.disk.restore(path, new Map([[path, snapshot]]))
         const configuration = configurationOf(restoreFlags)

@@ -3,7 +3,6 @@
 import { expect, test } from 'vitest'
 import { readCatalogue } from '../../../src/archive/format/index.js'
 import { restoreSpaceBytes } from '../../../src/archive/replay/index.js'
-import { runRestore } from '../archive/restore-command.js'
 import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf } from '../world/bucket.js'
 import { simulatedChartFlags } from './chart-flags.js'
@@ -50,7 +49,6 @@ test('an abandoned member has written to the backup', async () => {
   old.disk = cluster.machine('a').disk
   loseAll()
   const flags = [...cluster.flagsOf('a'), ...flagsOf('a')]
-  await cluster.complete(runRestore(cluster.machine('a'), flags))
   await startAll()
   await archive('restored')
   old.start(flags)

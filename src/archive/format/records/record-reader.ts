@@ -81,11 +81,7 @@ export class RecordReader {
   }
 
   /** Yields the manifest's cursors, and then each chunk once, or why a file cannot be used. */
-  async *chunks(
-    run: RecordRunId,
-    throughMs = Number.POSITIVE_INFINITY,
-  ): AsyncGenerator<RecordChunk | MetastoreError> {
-    if (run.startMs > throughMs) return
+  async *chunks(run: RecordRunId): AsyncGenerator<RecordChunk | MetastoreError> {
     const manifest = await this.read(recordRunKey(run))
     if (!(manifest instanceof MetastoreError)) yield* manifest.chunks
     else if (manifest.code === 'data-corrupt') yield manifest
@@ -94,7 +90,7 @@ export class RecordReader {
     /** Everything up to this stamp was read or reported. */
     let seenMs = 0
     let left = await this.segments(run)
-    for (let id = left.shift(); id !== undefined && id.firstMs <= throughMs; id = left.shift()) {
+    for (let id = left.shift(); id !== undefined; id = left.shift()) {
       if (id.lastMs <= doneMs || failed.has(id.key)) continue
       const found = await this.read(id.key)
       if (found instanceof MetastoreError) {
@@ -108,7 +104,7 @@ export class RecordReader {
         continue
       }
       for (const chunk of found.chunks) {
-        if (chunk.savedMs <= doneMs || chunk.savedMs > throughMs) continue
+        if (chunk.savedMs <= doneMs) continue
         if (chunk.afterMs > seenMs)
           yield damaged(recordRunFolder(run), `the segment with stamp ${chunk.afterMs} is missing`)
         seenMs = Math.max(seenMs, chunk.savedMs)

@@ -8,11 +8,8 @@ export interface RestoreRequest
   extends Pick<RestoreOptions, 'environment' | 'configuration' | 'raisedBy'>,
     SnapshotReading {}
 
-/** The result of a restore, with what its source adds to the output. */
 export interface RestoreReport extends Restored {
-  readonly fields?: object
-  readonly lines?: readonly string[]
-  readonly warnings?: readonly string[]
+  readonly warnings: readonly string[]
   /** Where the records were expected. */
   readonly recordsPath: string
 }
@@ -27,9 +24,8 @@ export function printReport(
   if (isJson) {
     const recordsFields = { records: records?.records, recordsPath: records?.path }
     const result = { name, dataDirectory, revision, changes, leases, topics, ...recordsFields }
-    printLine(stdout, JSON.stringify({ ...result, ...report.fields }))
+    printLine(stdout, JSON.stringify(result))
   } else {
-    for (const line of report.lines ?? []) printLine(stdout, line)
     printLine(
       stdout,
       `restored ${counted(changes, 'change')} and ${counted(leases, 'lease')} for member ${name} into ${dataDirectory}`,
@@ -55,5 +51,5 @@ export function printReport(
       `set the offsets of ${counted(report.rewoundConsumers, 'consumer')} back to the end of the restored records`,
     )
   }
-  for (const warning of report.warnings ?? []) printProblem(stderr, warning)
+  for (const warning of report.warnings) printProblem(stderr, warning)
 }

@@ -37,8 +37,6 @@ export interface SavedHistory {
   readonly snapshots: AsyncIterable<string> | Iterable<string>
   /** Undefined without a continuous backup. */
   readonly timeline?: string | undefined
-  /** The last stamp to read, so that several members restore the same records. */
-  readonly throughMs?: number | undefined
   /** Set if the catalogue may lack some of its backups, because a file could not be read. */
   readonly unreadable?: MetastoreError | undefined
 }
@@ -100,7 +98,7 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
     const baseMs = snapshotDateMs(base?.name ?? '') ?? 0
     const chains = new Chains(base?.copies, baseMs, (id, epoch) => cutOf(left, id, epoch))
     for (const run of runs) {
-      for await (const chunk of reader.chunks(run, history.throughMs)) {
+      for await (const chunk of reader.chunks(run)) {
         if (chunk instanceof MetastoreError) damagedSegments.push(chunk)
         else chains.add(chunk, run)
       }
@@ -123,7 +121,7 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
           own.get(run.groupId)?.hasBase ? add(run) : undefined,
         )
       for (const run of copies.some(({ sinceMs }) => sinceMs !== undefined) ? runs : []) {
-        for await (const chunk of reader.chunks(run, history.throughMs)) {
+        for await (const chunk of reader.chunks(run)) {
           if (
             !(chunk instanceof MetastoreError) &&
             chunk.sinceMs === own.get(chunk.groupId)?.sinceMs

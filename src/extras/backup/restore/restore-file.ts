@@ -79,7 +79,7 @@ export async function restoreFromFile(
       return { ...restored, warnings }
     }
     const { catalogue, restores } = siblings
-    const usedRevision = () => (isAlone ? usedRevisionOf(siblings, restores) : 0)
+    const usedRevision = isAlone ? usedRevisionOf(siblings, restores) : 0
     const restored = await restoreDataDirectory({ ...options, usedRevision }, files)
     const parent = catalogue.timelines.find(({ periods }) =>
       periods.some(({ bases }) => bases.some(({ snapshot }) => snapshot === name)),

@@ -234,7 +234,7 @@ interface RestoreSource extends Partial<Pick<Resumption, 'holds' | 'untilMs'>> {
   readonly topics: SavedTopics
   readonly records: FoundRecords | undefined
   /** The highest revision that clients may have seen, given the new cluster's ID. */
-  readonly usedRevision?: ((clusterId: bigint) => number) | undefined
+  readonly usedRevision?: number | undefined
   /** Runs once all contents are read. */
   readonly verify?: () => Promise<void>
   /** Explains an error in reading the contents. */
@@ -252,15 +252,11 @@ export async function restore(
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   const spans = found?.summary.spans
-  const raise = (revision: number, clusterId: bigint) =>
-    raisedRevision(
-      revision,
-      raisedBy,
-      Math.max(source.usedRevision?.(clusterId) ?? 0, highest.revision),
-    )
+  const raise = (revision: number) =>
+    raisedRevision(revision, raisedBy, Math.max(source.usedRevision ?? 0, highest.revision))
   // The old cluster may have used the next revision, so updates that clients can see follow the gap.
   const { history } = source
-  const updatedRevision = (history ? raise(savedRevision, configured.clusterId) : savedRevision) + 1
+  const updatedRevision = (history ? raise(savedRevision) : savedRevision) + 1
   let identity = configured
   let records: PlannedRecords | undefined
   if ((found !== undefined || isLoader) && topics.count > 0) {
@@ -292,9 +288,7 @@ export async function restore(
     updates.push({ main: updatedRevision, sub: updates.length, isDeletion: false, keyValue })
   }
   const lastRevision = savedRevision + (updates.length === 0 ? 0 : 1)
-  const revision = history
-    ? updatedRevision - (updates.length === 0 ? 1 : 0)
-    : raise(lastRevision, clusterId)
+  const revision = history ? updatedRevision - (updates.length === 0 ? 1 : 0) : raise(lastRevision)
   const skipped = history ? raiseRevision(read, updatedRevision - 1, read.compactedRevision) : read
   const updated = followedBy(skipped, updates)
   const contents = history || raisedBy === 0 ? updated : raiseRevision(updated, revision)

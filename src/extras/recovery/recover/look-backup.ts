@@ -118,7 +118,7 @@ export async function historyOf(
 
 /** @throws MetastoreError if the point cannot be restored */
 export async function lookAtPoint(
-  request: Pick<PointRequest, 'target' | 'point' | 'timeline'>,
+  request: PointRequest,
   { clock, signal }: Environment,
 ): Promise<NamedSource> {
   const { target } = request

@@ -5,8 +5,10 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { readCatalogue, snapshotName, writeCurrent } from '../../../../src/archive/format/index.js'
 import { openTarget } from '../../../../src/archive/target/index.js'
 import { runCommand } from '../../../../src/cli/command.js'
+import { freePorts } from '../../../../src/embed/testing/free-ports.js'
 import { Command, CompactionRequest, PutRequest } from '../../../../src/wire/index.js'
 import { ArchivedState, at } from '../../../archive/archived-state.js'
+import { runLine } from '../../../support/run-command.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 
 const timeOf = (revision: number) => Date.UTC(2026, 0, 1, 0, 0, revision)
@@ -115,15 +117,30 @@ test('marks the current timeline, and verifies that a restore can choose it', as
   })
 })
 
-test('a dry run of a restore records no point for the other members', async () => {
+/** `recover` for a member at a port of its own. */
+async function recoverLine(dataDirectory: string): Promise<string> {
+  const [port] = await freePorts(1)
+  return `recover --from URL --data-dir ${dataDirectory} --initial-advertise-peer-urls http://127.0.0.1:${port}`
+}
+
+test('a dry run of a restore writes nothing', async () => {
   const { run, url } = await start()
   const files = () => readdir(join(url, '..'), { recursive: true })
   const before = await files()
-  const cluster = '--initial-cluster default=http://localhost:2380,b=http://127.0.0.1:2'
-  const line = `snapshot restore --from URL --data-dir ${url}-data ${cluster} --dry-run`
-  expect((await run(line)).out).toContain('up to revision 7 ')
-  expect((await run(`${line} --to 3`)).out).toContain('up to revision 3 ')
+  const line = `${await recoverLine(`${url}-data`)} --dry-run`
+  for (const to of ['', ' --to 3']) expect(await run(line + to)).toMatchObject({ code: 0, err: '' })
   expect(await files()).toEqual(before)
+})
+
+test.each([
+  ['--from a --to 15m --timeline 1 --name b', '--from a --to 15m --timeline 1 --name b'],
+  ['--from a --bump-revision 0 --json --dry-run', '--from a --dry-run'],
+  ['--from backup', '--from ./backup'],
+  ['--from a --backup-key-file=', "--from a --backup-key-file ''"],
+  ['file.db --to 3', '--from BACKUP_URL --to 3'],
+])('snapshot restore %s names the matching recover command', async (given, matching) => {
+  const { code, err } = await runLine(`snapshot restore ${given}`, {})
+  expect([code, err]).toEqual([2, expect.stringContaining(`: metastore recover ${matching}\n`)])
 })
 
 test('--verify reports every problem', async () => {
@@ -207,11 +224,11 @@ test('rejects wrong locations and flags', async () => {
 
 test('a restore shows each step on a terminal, and then clears the line', async () => {
   const { run, url } = await start()
-  const { code, err } = await run(`snapshot restore --from URL --data-dir ${url}-a`, () => {})
+  const { code, err } = await run(`${await recoverLine(`${url}-a`)} --yes`, () => {})
   const finished = [...err.matchAll(/\r(\w+) \[#{20}\] 100%/g)].map(([, step]) => step)
   expect([code, finished.slice(0, 3)]).toEqual([0, ['verifying', 'loading', 'replaying']])
   expect(err).toContain('replaying [##########----------] 50%')
   expect(err).toContain('\rrestoring [')
   expect(err.endsWith('\r\x1b[K')).toBe(true)
-  expect((await run(`snapshot restore --from URL --data-dir ${url}-b`)).err).toBe('')
+  expect((await run(`${await recoverLine(`${url}-b`)} --yes`)).err).toBe('')
 })

@@ -53,8 +53,6 @@ const archiveReaders = [
   'snapshot list @archive',
   'snapshot list @archive --verify',
   'export k --from @archive',
-  'snapshot restore --from @archive --data-dir @data',
-  'snapshot restore --from @archive --data-dir @data --dry-run',
   'recover --from @archive --data-dir @data --yes',
 ]
 const fileReaders = [
@@ -171,7 +169,7 @@ test.each(fileReaders)('%s reads plaintext with admin/env, and warns once', asyn
 })
 
 test("the member's settings come before admin/env, and the flag is for the named source", async () => {
-  await writeArchive('archive', at('old.key'))
+  const file = await writeArchive('archive', at('old.key'))
   await writeArchive('plain')
   const settings = {
     'data-dir': at('data'),
@@ -182,7 +180,7 @@ test("the member's settings come before admin/env, and the flag is for the named
   await writeFile(at('member.yaml'), JSON.stringify(settings))
   const member = (line: string) =>
     run(`${line} --config-file @member.yaml --dry-run`, admin('new.key'))
-  expect(await member('snapshot restore --from @archive')).toMatchObject(prints('revision 3'))
+  expect(await member(`snapshot restore @archive/${file}`)).toMatchObject(prints('would restore'))
   for (const line of [
     'recover',
     'recover --backup-key-file @old.key',

@@ -2,6 +2,7 @@ import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/client.js'
 import { createCluster } from '../../../support/init-cluster.js'
+import { restoreArchive } from '../../../support/restore-archive.js'
 import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
 
@@ -44,9 +45,13 @@ test.each([false, true])(
     await cluster.stop('a')
 
     const notice = /came back/
+    const keyFile = isEncrypted ? cluster.path('admin/backup.key') : undefined
     expect(
-      await run(`snapshot restore --from ${cluster.backupUrl} --data-dir ${cluster.path('copy')}`),
-    ).toContain('restored 3 records in 2 topics')
+      await restoreArchive(cluster.backupUrl, cluster.path('copy'), { keyFile }),
+    ).toMatchObject({
+      topics: 2,
+      records: { records: 3 },
+    })
     cluster.wipe('a')
     await cluster.start('a')
     expect(log()).not.toMatch(notice)
