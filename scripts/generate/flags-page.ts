@@ -90,9 +90,6 @@ function otherSections(): string[] {
   return [
     '## General',
     flagTable(serverFlags('General:')),
-    '## Deprecated flags',
-    'These flags from earlier releases are accepted with a warning.',
-    flagTable(serverFlags('Deprecated:')),
     '## Ignored etcd flags',
     'These etcd flags are accepted and have no effect. A warning at startup lists those that are set.\n' +
       '`--enable-v2` has its own warning, because clients of the v2 API stop working.',

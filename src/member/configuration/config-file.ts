@@ -6,7 +6,7 @@ import { readTextFile } from '../../base/disk/text-file.js'
 import { parseGoInteger } from '../../base/encoding/go-syntax.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
-import { isSwitch, knownFlagNames, toleratesAnyValue } from './etcd-flags.js'
+import { isIgnored, isSwitch, knownFlagNames } from './etcd-flags.js'
 import { resolvePaths } from './file-paths.js'
 import { isAmbiguousInteger, octalWarning } from './leading-zeros.js'
 import { type GivenValues, presentName } from './old-names.js'
@@ -160,7 +160,7 @@ class FileReading {
     const items: readonly YamlValue[] = isList ? value : [value]
     if (items.some((item) => item !== null && typeof item !== 'string')) {
       const problem = `must be ${isList ? 'a list of values' : 'a single value'}`
-      if (toleratesAnyValue(name)) this.warn(() => `${origin} has no effect: ${problem}`)
+      if (isIgnored(name)) this.warn(() => `${origin} has no effect: ${problem}`)
       else this.problems.push(`${origin}: ${problem}`)
       return
     }
