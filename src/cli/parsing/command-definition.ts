@@ -89,7 +89,7 @@ export function connectionFlags<Prefix extends '' | 'from-' | 'to-'>(
   return flags
 }
 
-export const connectionHeading = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
+const connectionHeading = 'Connection (also read from variables such as ETCDCTL_ENDPOINTS):'
 
 /** The flags of every command that connects to one cluster. */
 export const clientFlags = [
