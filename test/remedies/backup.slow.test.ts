@@ -166,6 +166,8 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
   const remedy = remedyIn(printed(cluster), 'separate-backup-of-copy')
   await cluster.stop('copy')
   copy.start([...settings, ...remedy.flag('--backup-directory'), '/backups'])
+  expect(printed(cluster, ['a'])).toContain('then delete continuous/current')
+  cluster.bucket.objects.delete('continuous/current')
   await cluster.advance(2 * settleMs)
   expect([printed(cluster), await keysOf(cluster, 'copy')]).toEqual(['', 'shared test'])
   await cluster.stop('copy')
@@ -174,7 +176,7 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
 
 test('the log has the whole choice', async () => {
   const cluster = await situations['an old disk']()
-  const [line] = cluster.logs('a', "this cluster's timeline is not the backup's current one")
+  const [line] = cluster.logs('a', "a restore would not choose this cluster's timeline")
   expect(line.fields.hint).toContain(`metastore recover --name a --data-dir ${dataDirectory} `)
   expect(printed(cluster)).not.toContain(dataDirectory)
   expect(line.fields.problem).toContain('at most 2 revisions of the backup')

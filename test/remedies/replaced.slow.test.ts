@@ -130,9 +130,7 @@ describe('a replaced member', () => {
       await cluster.until(() => cluster.running.length === 1, 10_000)
       for (const name of names) await expectStopped(cluster, name)
       await expectServing(cluster, 'x', 'new')
-      expect(cluster.logs('x', "this cluster's timeline is not the backup's current one")).toEqual(
-        [],
-      )
+      expect(cluster.logs('x', "a restore would not choose this cluster's timeline")).toEqual([])
     },
   )
 

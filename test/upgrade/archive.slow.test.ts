@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { readCatalogue, readCurrent } from '../../src/archive/format/index.js'
+import { readCatalogue } from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { knownFormats } from '../../src/base/formats.js'
 import { KvService } from '../../src/wire/generated/services.js'
@@ -9,7 +9,6 @@ import { entryPoint, startMember } from '../support/member-process.js'
 import { restoreArchive } from '../support/restore-archive.js'
 import { runLine } from '../support/run-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
-import { waitFor } from '../support/wait-for.js'
 import { readArchivedContents } from './archive-contents.js'
 import { readExpected, unpackFixture } from './fixture.js'
 import { FixtureClient } from './fixture-client.js'
@@ -34,25 +33,23 @@ test.each(versions)('a continuous backup of version %i is restored whole', async
 })
 
 // 0.5.0 wrote "good" and "mistake" to the key, was restored to revision 2, and wrote "repaired".
-test('an archive of 0.5.0 with a restore in its history gives the restored timeline', async () => {
+test('an archive of 0.5.0 with a restore in its history is restored with --timeline', async () => {
   await using folder = await temporaryFolder('upgrade')
   const archive = `${folder.path}/archive`
   unpackFixture('archive-restored', 'level', archive)
   const target = await openTarget(archive)
   const { timelines } = await readCatalogue(target)
   expect(timelines).toHaveLength(2)
+  const dataDirectory = `${folder.path}/data`
+  await expect(restoreArchive(archive, dataDirectory)).rejects.toThrow('--timeline')
+  await restoreArchive(archive, dataDirectory, { timeline: timelines[1].id })
   await using member = await startMember({
     engine: 'level',
-    dataDirectory: `${folder.path}/data`,
-    flags: [`--backup-directory=${archive}`, '--backup-continuous', '--restore-if-empty'],
+    dataDirectory,
   })
   using client = new FixtureClient(member.endpoint)
   const { kvs } = await client.send(KvService.range, { key: Buffer.from('key') })
   expect(Buffer.from(kvs[0].value).toString()).toBe('repaired')
-  await waitFor(
-    'the new timeline is current',
-    async () => (await readCurrent(target))?.passedOver.length === 2,
-  )
 })
 
 test.each(knownFormats('archiveEncryption'))(

@@ -19,12 +19,12 @@ export {
   readLatestMembers,
 } from './catalogue/member-lists.js'
 export {
-  contests,
   findAbandonment,
+  hasFollowed,
   hasWrites,
   latestTimelines,
-  latestTimelinesOf,
   lineageFrom,
+  mayHaveBase,
   mayReplace,
   originsOf,
   pendingClaim,

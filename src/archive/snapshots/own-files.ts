@@ -1,11 +1,11 @@
 // Which files of a target are one cluster's, including those from before its restores.
 
 import {
-  latestTimelines,
+  hasFollowed,
   listBaseSnapshots,
+  mayHaveBase,
   readCatalogue,
   recordsName,
-  succeeds,
   type Timeline,
   unforkedId,
 } from '../format/index.js'
@@ -63,17 +63,11 @@ async function splitTimelines(
     ...later,
     lineage: lineage && current?.timeline === timeline ? { ...lineage, contests: [] } : lineage,
   })
-  const hasReplaced = (later: Timeline, earlier: Timeline) =>
-    succeeds(later, unforkedId(earlier)) &&
-    !latestTimelines({ timelines: [earlier, settled(later)] }).includes(earlier)
   const own = new Set(timelines.filter((each) => unforkedId(each) === timeline))
   // The iteration also visits what it adds.
   for (const later of own) {
-    for (const earlier of timelines) if (hasReplaced(later, earlier)) own.add(earlier)
+    for (const earlier of timelines) if (hasFollowed(settled(later), earlier)) own.add(earlier)
   }
-  // Nothing can be restored from a timeline without a base.
-  const others = timelines.filter(
-    (each) => !own.has(each) && (each.periods.length > 0 || each.unreadable !== undefined),
-  )
+  const others = timelines.filter((each) => !own.has(each) && mayHaveBase(each))
   return { own: [...own].map(unforkedId), others: [...new Set(others.map(unforkedId))] }
 }

@@ -465,7 +465,6 @@ export class ArchiveWriter {
         : found
     if (start.kind === 'new' && mustCatchUp) {
       const restored = { clusterId, revision: this.#options.restoredRevision?.() ?? 0 }
-      await abortable(log.membershipKnown, this.#closing)
       const created = {
         ...timelines,
         next: start.timeline,
@@ -473,8 +472,6 @@ export class ArchiveWriter {
         isForced: store.isForcedStart || hasForked,
         isClaimed,
         ancestry,
-        continued: found.kind === 'new' ? undefined : found.timeline,
-        members: log.membership.members,
       }
       // It may read the whole catalogue.
       await this.#call(10 * timeoutMs, (signal) => recordLineage(this.#options, created, signal))

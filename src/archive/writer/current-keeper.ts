@@ -8,8 +8,10 @@ import {
   writeCurrent,
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
-import { maxAbsenceMs, nextRecord, restorableTimeline, type Sighting } from './current-record.js'
+import { nextRecord, restorableTimeline } from './current-record.js'
 
+/** How long another cluster's writer may take to dispute the record. */
+const disputeMs = 60_000
 /** After a longer pause, another writer may have responded to a recovery's mark in the record. */
 const maxPauseMs = 15_000
 /** How long a recovery that has contested the record may take to leave its offer. */
@@ -21,7 +23,8 @@ export class CurrentKeeper {
   readonly #timeline: string
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #confirm: (() => Promise<void>) | undefined
-  #last: (Omit<Sighting, 'ageMs'> & { readonly atMs: number }) | undefined
+  /** The record as of the last settlement, and the timelines that existed by then. */
+  #last: { readonly record: CurrentRecord; readonly timelines: readonly string[] } | undefined
   #looked: CurrentRecord | undefined
   #lookedMs = 0
   #heldSinceMs = Number.POSITIVE_INFINITY
@@ -43,9 +46,9 @@ export class CurrentKeeper {
     this.#confirm = confirm
   }
 
-  /** Whether the timeline has been current for so long that no running cluster will take it back. */
+  /** Whether the timeline has been current for so long that any other running cluster has noticed. */
   get isUndisputed(): boolean {
-    return this.#lookedMs - this.#heldSinceMs >= maxAbsenceMs
+    return this.#lookedMs - this.#heldSinceMs >= disputeMs
   }
 
   /** Whether the last look found the timeline current, and no recovery starting. */
@@ -81,8 +84,7 @@ export class CurrentKeeper {
     const isLookedAt =
       timeline === this.#looked?.timeline && isContested === this.#looked?.isContested
     if (own === undefined || !isLookedAt) return false
-    const last = this.#last && { ...this.#last, ageMs: this.#clock.nowMs() - this.#last.atMs }
-    const record = nextRecord(catalogue, own, last)
+    const record = nextRecord(catalogue, own, this.#last?.timelines ?? [])
     const hasChanged = record !== catalogue.current
     if (hasChanged) await writeCurrent(this.#target, record, signal)
     this.#saw(record, catalogue.timelines.map(unforkedId))
@@ -91,7 +93,7 @@ export class CurrentKeeper {
 
   #saw(record: CurrentRecord, listed: readonly string[]): void {
     const timelines = [...new Set([...listed, ...record.passedOver])]
-    this.#last = { record, timelines, atMs: this.#lookedMs }
+    this.#last = { record, timelines }
   }
 
   /** A seed dates its fork as it starts, and publishes that before it removes its offer. False if in doubt. */

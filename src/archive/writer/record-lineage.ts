@@ -1,25 +1,18 @@
 import type { Logger } from '../../base/logging/logger.js'
-import { isAt } from '../../base/network/peer-address.js'
 import {
   type Ancestry,
-  type ArchivedMember,
-  contests,
   encodeAncestry,
-  hasWrites,
   latestTimelines,
   lineageFrom,
-  mayReplace,
   pendingClaim,
   type RestoredStart,
   readAncestry,
   readCatalogue,
-  readLatestMembers,
+  readCurrent,
   readLineage,
   restoreLineageKey,
-  type Timeline,
   timelineAncestryKey,
   timelineLineageKey,
-  unforkedId,
   writeAncestry,
   writeLineage,
 } from '../format/index.js'
@@ -33,10 +26,7 @@ export interface NewTimeline extends OwnTimelines {
   readonly isForced: boolean
   /** Whether the archive's claim is that of the recovery from which the cluster comes. */
   readonly isClaimed?: boolean
-  /** The timeline whose whole history the cluster has, if any. */
-  readonly continued: string | undefined
   readonly ancestry?: Ancestry
-  readonly members: readonly ArchivedMember[]
   /** Its revision is 0 unless the cluster was restored. */
   readonly restored: RestoredStart
 }
@@ -87,10 +77,12 @@ export async function recordLineage(
   }
   const earlier = [...(source?.supersedes ?? (isRestore ? listed : [])), ...own].filter(isOther)
   if (earlier.length === 0) return
-  const place = await findPlace(target, created, isRestore, signal).catch(warn)
-  const { taken, contested } = place ?? { taken: [], contested: earlier }
-  const supersedes = [...new Set([...earlier, ...taken, ...(isRestore ? contested : [])])]
-  const lineage = { parent, supersedes, contests: contested, startMs: dateMs() }
+  // Only an automatic restore has left a lineage that contests nothing.
+  const isAutomatic = isRestore && source?.contests?.length === 0
+  // A reader of 0.10.0 asks for a choice only if the current timeline is listed.
+  const current = isRestore && !isAutomatic ? await readCurrent(target, signal) : undefined
+  const supersedes = [...new Set([...earlier, current?.timeline ?? next])].filter(isOther)
+  const lineage = { parent, supersedes, contests: isAutomatic ? [] : supersedes, startMs: dateMs() }
   await writeLineage(target, key, lineage, signal)
 }
 
@@ -133,34 +125,4 @@ async function findClaimed(target: Target, signal: AbortSignal): Promise<string[
   const catalogue = await readCatalogue(target, signal)
   if (pendingClaim(catalogue) === undefined) return []
   return latestTimelines(catalogue).flatMap((each) => lineageFrom(catalogue, each).supersedes)
-}
-
-/**
- * Compares a new cluster with the current one. A restored cluster has taken its place if it has the
- * name and address of one of its members, and a forced cluster if it has the whole history of
- * that cluster, or of one that was about to replace it.
- */
-async function findPlace(
-  target: Target,
-  { next, members, continued }: NewTimeline,
-  isRestore: boolean,
-  signal: AbortSignal,
-): Promise<{ taken: string[]; contested: string[] }> {
-  const { timelines, current } = await readCatalogue(target, signal)
-  const others = timelines.filter((each) => unforkedId(each) !== next)
-  const latest = latestTimelines({ timelines: others, current })
-  const holders = latest.filter((each) => !latest.some((other) => contests(each, other)))
-  const isReplaced = ({ name, peerUrls }: ArchivedMember) =>
-    members.some((each) => each.name === name && isAt(each, peerUrls))
-  const parent = others.find(({ id }) => id === continued)
-  const taken: Timeline[] = []
-  for (const holder of holders) {
-    const isTaken = isRestore
-      ? (await readLatestMembers(target, holder, signal))?.some(isReplaced)
-      : parent && (parent === holder || mayReplace(parent, holder, current))
-    // Without a record, a cluster that went back to old data holds several timelines.
-    if (isTaken && holder.clusterId === (taken[0] ?? holder).clusterId) taken.push(holder)
-  }
-  if (taken.length > 0) return { taken: taken.map(unforkedId), contested: [] }
-  return { taken: [], contested: holders.filter(hasWrites).map(unforkedId) }
 }

@@ -161,7 +161,7 @@ export const problemRemedies = {
   'separate-backup-of-copy': safe({
     commands: () => ['--backup-directory'],
     text: ([directory]) =>
-      `If this is only a copy or an unrelated cluster, give it its own \`${directory}\`, which gives up nothing.`,
+      `If a copy or an unrelated cluster shares the backup, give that its own \`${directory}\`, and then delete continuous/current from the shared backup while its owner runs. That gives up nothing.`,
   }),
   'free-memory': destructive({
     commands: () => ['metastore compact now', 'metastore top'],

@@ -1,15 +1,24 @@
-import { type ArchivedMember, findAbandonment, pendingClaim } from '../../archive/format/index.js'
+import {
+  type ArchivedMember,
+  type Catalogue,
+  findAbandonment,
+  inParallel,
+  latestTimelines,
+  pendingClaim,
+  pendingSuccessor,
+  planRestore,
+  readLatestMembers,
+} from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { FoundArchive } from '../../member/decide/facts.js'
 import type { Startup } from '../../member/startup.js'
 import { type ArchiveState, readArchiveState } from './archive-state.js'
-import { findCandidates, planLatest } from './own-timeline.js'
 
 /** @param state is read unless it is given */
 export async function readArchive(
-  { configuration, environment: { disk } }: Startup,
+  { environment: { disk } }: Startup,
   target: Target,
   signal: AbortSignal,
   state?: ArchiveState,
@@ -24,8 +33,7 @@ export async function readArchive(
       return { facts: { kind: 'empty', members } }
     }
     // Even an archive that cannot be restored can lead to a running member.
-    const candidates = await findCandidates(configuration, target, catalogue, signal)
-    members.push(...candidates.flatMap((each) => each.members))
+    members.push(...(await awaitedMembers(target, catalogue, signal)))
     if (claim !== undefined) {
       throw new MetastoreError(
         'backup-failed',
@@ -35,7 +43,7 @@ export async function readArchive(
     if (catalogue.timelines.length + catalogue.problems.length === 0) {
       throw new MetastoreError('backup-not-found', `${location} has no continuous backup`)
     }
-    const { timeline } = planLatest(catalogue, candidates)
+    const { timeline } = planRestore(catalogue, { kind: 'latest' })
     if (members.length === 0) {
       throw new MetastoreError('data-corrupt', `timeline ${timeline.id} has no intact member list`)
     }
@@ -53,4 +61,18 @@ export async function readArchive(
     const kind = error.code === 'backup-unreachable' ? 'unreachable' : 'unusable'
     return { facts: { kind, members, error } }
   }
+}
+
+/** A successor can change its members before it has a base, and they may still be running. */
+async function awaitedMembers(
+  target: Target,
+  catalogue: Catalogue,
+  signal: AbortSignal,
+): Promise<ArchivedMember[]> {
+  const lists = await inParallel(latestTimelines(catalogue), signal, async (each, signal) => {
+    const successor = pendingSuccessor(catalogue, each)
+    const newer = successor && (await readLatestMembers(target, successor, signal))
+    return newer ?? (await readLatestMembers(target, each, signal)) ?? []
+  })
+  return lists.flat()
 }

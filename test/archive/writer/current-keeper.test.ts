@@ -5,12 +5,9 @@ import {
   type Catalogue,
   currentKey,
   encodeMemberList,
-  latestTimelines,
-  latestTimelinesOf,
   readCatalogue,
   readCurrent,
   readLineage,
-  restoreLineageKey,
   timelineLineageKey,
   writeCurrent,
   writeLineage,
@@ -18,10 +15,8 @@ import {
 import { CurrentKeeper, restorableTimeline, rivalsOf } from '../../../src/archive/writer/index.js'
 import { recordLineage } from '../../../src/archive/writer/record-lineage.js'
 import { chooseStartingPoint } from '../../../src/archive/writer/starting-point.js'
-import { toHexId } from '../../../src/base/ids.js'
 import { readArchive } from '../../../src/extras/backup/read-archive.js'
-import { identityFromFlags } from '../../../src/member/decide/facts.js'
-import { configurationOf } from '../../sim/world/machine.js'
+import { recordParent } from '../../../src/extras/backup/restore/restore-parent.js'
 import { hourMs, id, position, SampleArchive } from '../format/sample-archive.js'
 
 const { signal } = new AbortController()
@@ -29,12 +24,12 @@ const atHour = (hour: number) => ({ kind: 'time' as const, timeMs: hour * hourMs
 const urlOf = (host: string) => `http://${host}:2380`
 
 class Archive extends SampleArchive {
-  nowMs = 0
   locate = () => 's3://bucket'
 
   /** Adds a timeline of two hours, and returns the check of its writer. */
   async begin(timeline: string, hour: number, how = 'empty', hosts = 'a', hasBase = true) {
-    const { timelines } = await readCatalogue(this)
+    const catalogue = await readCatalogue(this)
+    const { timelines } = catalogue
     const members = [...hosts].map((name) => ({
       id: 1n,
       name,
@@ -43,12 +38,14 @@ class Archive extends SampleArchive {
     }))
     const created = {
       next: id(timeline),
-      existing: ['forced', 'behind', 'copied'].includes(how) ? [{ timeline: id('1') }] : [],
+      existing: ['forced', 'copied'].includes(how) ? [{ timeline: id('1') }] : [],
       listed: new Set(timelines.map((each) => each.id)),
       restored: { clusterId: 1n, revision: how === 'empty' ? 0 : hour },
-      isForced: ['forced', 'behind'].includes(how),
-      continued: how === 'forced' ? id('1') : undefined,
-      members,
+      isForced: how === 'forced',
+    }
+    if (how === 'automatic' || how === 'manual') {
+      const options = { target: this, isAutomatic: how === 'automatic' }
+      await recordParent(options, catalogue, timelines.at(-1), created.restored)
     }
     await recordLineage({ target: this, dateMs: () => hour * hourMs }, created, signal)
     const { key, bytes } = encodeMemberList(
@@ -62,8 +59,8 @@ class Archive extends SampleArchive {
   }
 
   /** A new process. Its check returns the timeline that is in its way. */
-  writer(timeline: string, clusterId?: string) {
-    const keeper = new CurrentKeeper(this, id(timeline), { nowMs: () => this.nowMs })
+  writer(timeline: string) {
+    const keeper = new CurrentKeeper(this, id(timeline), { nowMs: () => 0 })
     let catalogue: Catalogue
     return async () => {
       if (await keeper.look()) {
@@ -71,19 +68,17 @@ class Archive extends SampleArchive {
         catalogue = await readCatalogue(this)
       }
       const own = restorableTimeline(catalogue, id(timeline))
-      return own && rivalsOf(catalogue, own, clusterId).at(-1)?.id[0]
+      return own && rivalsOf(catalogue, own).at(-1)?.id[0]
     }
   }
 
-  /** What `--restore-if-empty` finds on a host. */
-  read(host = 'a') {
-    const flags = [`--name=${host}`, `--initial-advertise-peer-urls=${urlOf(host)}`]
-    const startup = { configuration: configurationOf(flags), environment: {} }
-    return readArchive(startup, this, signal)
+  /** What `--restore-if-empty` finds. */
+  read() {
+    return readArchive({ environment: {} }, this, signal)
   }
 
-  async found(host = 'a') {
-    const { source, facts } = await this.read(host)
+  async found() {
+    const { source, facts } = await this.read()
     return source?.timeline.id[0] ?? facts.kind
   }
 
@@ -99,24 +94,23 @@ async function withSecond(how: string, hosts = 'a') {
   return { archive, first, second: await archive.begin('2', 10, how, hosts) }
 }
 
-test.each(['restored', 'forced'])(
-  'a %s cluster stays current when the old one is revived',
-  async (how) => {
-    const { archive, second } = await withSecond(how)
-    expect(await archive.found(), 'before the record has moved').toBe('2')
-    expect(await second()).toBeUndefined()
-    await archive.run('a', [3, 20])
-    expect(await archive.writer('1')()).toBe('2')
-    expect(await archive.found()).toBe('2')
-    expect(await archive.restore(atHour(15))).toBe('[10] 11 12')
-  },
-)
+test.each(['a', 'b'])('an automatic restore on %s becomes current', async (host) => {
+  const { archive, second } = await withSecond('automatic', host)
+  expect(await archive.found(), 'before the record has moved').toBe('unusable')
+  expect([await second(), await archive.found()]).toEqual([undefined, '2'])
+  expect(await archive.restore(atHour(15))).toBe('[10] 11 12')
+  expect(await archive.restore(atHour(5))).toBe('[1] 2 3')
+})
 
-test.each(['empty', 'copied'])(
+const others = ['empty', 'copied', 'forced', 'manual', 'unrecorded']
+
+test.each(others)(
   'a cluster from %s data is current only once the record is deleted',
   async (how) => {
     const { archive, second } = await withSecond(how)
-    expect([await second(), await archive.found()]).toEqual(['1', '1'])
+    expect([await second(), await archive.found()]).toEqual(['1', 'unusable'])
+    await expect(archive.restore()).rejects.toThrow('choose one with --timeline')
+    expect(await archive.restore(undefined, '2')).toBe('[10] 11 12')
     const list = vi.spyOn(archive, 'list')
     expect(await second()).toBe('1')
     expect(list).not.toHaveBeenCalled()
@@ -125,11 +119,29 @@ test.each(['empty', 'copied'])(
   },
 )
 
+test.each(others)('the holder reports a cluster from %s data until it is chosen', async (how) => {
+  const { archive, first, second } = await withSecond(how)
+  await second()
+  expect([await first(), await archive.found()]).toEqual(['2', 'unusable'])
+  expect(await readCurrent(archive)).toEqual({ timeline: id('1'), passedOver: [] })
+  await archive.delete(currentKey)
+  expect([await first(), await archive.writer('2')()]).toEqual([undefined, '1'])
+  expect(await archive.restore()).toBe('[1] 2 3')
+})
+
+test.each(['forced', 'manual', 'unrecorded'])(
+  'the lineage of a cluster from %s data makes 0.10.0 ask too',
+  async (how) => {
+    const { archive } = await withSecond(how)
+    const lineage = await readLineage(archive, timelineLineageKey(id('2')))
+    expect(lineage).toMatchObject({ supersedes: [id('1')], contests: [id('1')] })
+  },
+)
+
 test.each([
-  { how: 'restored', hosts: 'abc', wentOn: false, awaited: 'abc' },
-  { how: 'forced', hosts: 'abc', wentOn: false, awaited: 'abc' },
-  { how: 'restored', hosts: 'abc', wentOn: true, awaited: 'a' },
-  { how: 'restored', hosts: 'xyz', wentOn: false, awaited: 'a' },
+  { how: 'automatic', hosts: 'abc', wentOn: false, awaited: 'abc' },
+  { how: 'automatic', hosts: 'abc', wentOn: true, awaited: 'a' },
+  { how: 'manual', hosts: 'xyz', wentOn: false, awaited: 'a' },
   { how: 'copied', hosts: 'abc', wentOn: false, awaited: 'a' },
 ])(
   "a restore takes a successor's members before its first snapshot, but not a copy's: %j",
@@ -152,15 +164,22 @@ test('a cluster without writes is in no way', async () => {
   expect([await second(), await archive.found()]).toEqual([undefined, '2'])
 })
 
-test.each(['restored', 'forced'])(
-  'a running cluster takes the record back from a %s copy with its own address, for good',
-  async (how) => {
-    const { archive, first, second } = await withSecond(how)
-    await second()
-    expect([await first(), await second()]).toEqual([undefined, '1'])
-    expect([await archive.writer('2')(), await archive.found()]).toEqual(['1', '1'])
-  },
-)
+test('a restore asks again if the cluster that an automatic restore has replaced still runs', async () => {
+  const { archive, first, second } = await withSecond('automatic')
+  await second()
+  expect([await first(), await second(), await archive.found()]).toEqual(['2', '1', 'unusable'])
+  await archive.delete(currentKey)
+  expect([await first(), await second(), await archive.found()]).toEqual([undefined, '1', '1'])
+})
+
+test('a new timeline without writes changes no restore', async () => {
+  const archive = new Archive()
+  const first = await archive.begin('1', 1)
+  await first()
+  archive.base('a', 1, { timeline: '2', hour: 9 })
+  expect([await archive.writer('2')(), await first()]).toEqual(['1', undefined])
+  expect(await archive.found()).toBe('1')
+})
 
 test.each([
   ['names a timeline', { timeline: id('1'), passedOver: [] }],
@@ -171,7 +190,7 @@ test.each([
   await second()
   await archive.begin('1', 1)
   await writeCurrent(archive, record)
-  expect([await second(), await readCurrent(archive)]).toEqual(['1', record])
+  expect([await second(), (await readCurrent(archive)).timeline]).toEqual(['1', record.timeline])
   await archive.delete(currentKey)
   expect([await second(), await archive.found()]).toEqual([undefined, '2'])
 })
@@ -188,77 +207,34 @@ test('deleting the record gives up only the timelines that the writer has seen',
 })
 
 test('a revived cluster reports a successor that has not moved the record, and leaves it there', async () => {
-  const { archive } = await withSecond('restored')
-  expect([await archive.writer('1')(), await archive.found()]).toEqual(['2', '2'])
+  const { archive } = await withSecond('automatic')
+  expect([await archive.writer('1')(), (await readCurrent(archive)).timeline]).toEqual([
+    '2',
+    id('1'),
+  ])
 })
 
-test('a writer does not take back a record that has moved since its look', async () => {
+test('a writer does not change a record that has moved since its look', async () => {
   const archive = new Archive()
   await archive.begin('1', 1)
-  const keeper = new CurrentKeeper(archive, id('1'), { nowMs: () => archive.nowMs })
+  const keeper = new CurrentKeeper(archive, id('1'), { nowMs: () => 0 })
   await keeper.look()
   await keeper.settle(await readCatalogue(archive))
   await keeper.look()
-  await (await archive.begin('2', 10, 'restored'))()
-  expect(await keeper.settle(await readCatalogue(archive))).toBe(false)
-  await keeper.look()
-  archive.nowMs += 60_000
+  await (await archive.begin('2', 10, 'automatic'))()
   expect(await keeper.settle(await readCatalogue(archive))).toBe(false)
   expect(await archive.found()).toBe('2')
 })
 
-const contenders = [
-  ['restored', 'b'],
-  ['behind', 'a'],
-]
-
-test.each(contenders)('a copy (%s, on %s) never moves the record', async (how, host) => {
-  const { archive, first, second } = await withSecond(how, host)
-  expect([await second(), (await readCurrent(archive)).timeline]).toEqual(['1', id('1')])
-  expect([await first(), await archive.writer('2')()]).toEqual([undefined, '1'])
-  expect(await readCurrent(archive)).toEqual({ timeline: id('1'), passedOver: [id('2')] })
-  expect([await archive.found(), await archive.restore()]).toEqual(['1', '[1] 2 3'])
-})
-
-test.each(contenders)(
-  'a recovery (%s, on %s) that may be a copy waits for the operator',
-  async (how, host) => {
-    const { archive, second } = await withSecond(how, host)
-    expect([await archive.found(), await second()]).toEqual(['unusable', '1'])
-    await expect(archive.restore()).rejects.toThrow('--timeline')
-    await archive.delete(currentKey)
-    expect([await second(), await archive.writer('1')()]).toEqual([undefined, '2'])
-    expect([await archive.found('a'), await archive.found(host)]).toEqual(['2', '2'])
-  },
-)
-
-test.each([
-  ['ac', '3'],
-  ['b', '1'],
-])('after a copy on b, a restore on %s leaves timeline %s current', async (hosts, current) => {
-  const { archive, second } = await withSecond('restored', 'b')
-  await second()
-  await (await archive.begin('3', 20, 'restored', hosts))()
-  expect((await readCurrent(archive)).timeline).toBe(id(current))
-})
-
-test('a forced volume of a replaced cluster changes no restore', async () => {
-  const { archive, first, second } = await withSecond('restored')
-  await second()
-  const third = await archive.begin('3', 20, 'forced')
-  archive.nowMs += 60_000
-  expect([await first(), await third(), await archive.found()]).toEqual(['2', '2', '2'])
-})
-
 test('a timeline without a snapshot is not current', async () => {
-  const { archive, second } = await withSecond('restored')
+  const { archive, second } = await withSecond('automatic')
   archive.drop(archive.base('a', 10, { timeline: '2' }))
   await second()
   expect(await archive.found()).toBe('1')
 })
 
-test('a damaged record stops a restore, and only its holder repairs it', async () => {
-  const { archive, second } = await withSecond('restored')
+test('a damaged record stops a restore, and only the latest cluster repairs it', async () => {
+  const { archive, second } = await withSecond('automatic')
   await second()
   archive.flip(currentKey)
   expect((await readCatalogue(archive)).problems).toEqual([expect.stringContaining(currentKey)])
@@ -268,7 +244,7 @@ test('a damaged record stops a restore, and only its holder repairs it', async (
 })
 
 test('no other timeline stands in for a current one that is gone', async () => {
-  const { archive, second } = await withSecond('restored')
+  const { archive, second } = await withSecond('automatic')
   await second()
   for (const key of archive.files.keys()) if (key.includes(id('2'))) archive.files.delete(key)
   expect(await archive.found()).toBe('unusable')
@@ -282,80 +258,22 @@ test('an ambiguous archive without a record waits for the operator', async () =>
   expect([await second(), await archive.found()]).toEqual([undefined, '2'])
 })
 
-/** Timeline 2 has the cluster ID that the flags of host a give, and runs from hour 10 to 12. */
-async function withOwnId(otherHour: number, how = 'empty') {
-  const flags = configurationOf(['--name=a', `--initial-advertise-peer-urls=${urlOf('a')}`])
-  const clusterId = toHexId(identityFromFlags(flags).clusterId)
+test('a first writer takes the record beside a timeline that never had a snapshot', async () => {
   const archive = new Archive()
-  await archive.begin('2', 10)
-  archive.base('a', 10, { timeline: '2', clusterId })
-  await archive.begin('1', otherHour, how)
-  return { archive, check: archive.writer('2', clusterId) }
-}
-
-test('until a record names a timeline, the cluster ID chooses, as in 0.5.0', async () => {
-  const { archive, check } = await withOwnId(1)
-  expect([await archive.found(), await check(), await archive.found()]).toEqual([
-    '2',
+  await archive.begin('1', 1, 'empty', 'a', false)
+  const second = await archive.begin('2', 10)
+  expect([await archive.found(), await second(), await archive.found()]).toEqual([
+    'unusable',
     undefined,
     '2',
   ])
-  expect((await readCurrent(archive)).timeline).toBeUndefined()
-  await writeCurrent(archive, { timeline: id('1'), passedOver: [id('2')] })
-  expect([await check(), await archive.found()]).toEqual(['1', '1'])
 })
 
-test.each([
-  ['began later', 20, 'empty'],
-  ['was restored from it', 11, 'restored'],
-])('the cluster ID does not rule out a timeline that %s', async (_, hour, how) => {
-  const { archive, check } = await withOwnId(hour, how)
-  expect([await check(), await archive.found()]).toEqual(['1', 'unusable'])
+test('a current timeline whose snapshot is missing stays current', async () => {
+  const { archive, second } = await withSecond('empty')
+  archive.drop(archive.base('a', 1))
+  expect([await second(), await archive.found()]).toEqual(['1', 'unusable'])
 })
-
-test('the cluster ID does not choose if the record is damaged', async () => {
-  const { archive, check } = await withOwnId(1)
-  await check()
-  archive.flip(currentKey)
-  expect(await archive.found()).toBe('unusable')
-})
-
-test('the cluster ID rules out no unreadable or unnamed timeline, and prefers no unused one', () => {
-  const timeline = (clusterId: string, hour: number, revision = 5) => ({
-    id: clusterId,
-    clusterId,
-    periods: [],
-    end: { revision, timeMs: hour * hourMs },
-  })
-  const [own, other] = [timeline('own', 10), timeline('other', 1)]
-  const chosen = (...timelines) => latestTimelinesOf({ timelines }, 'own').map((each) => each.id)
-  expect(chosen(other, own)).toEqual(['own'])
-  expect(chosen({ ...other, unreadable: new Error() }, own)).toEqual(['other', 'own'])
-  expect(chosen({ ...other, clusterId: '' }, own)).toEqual(['other', 'own'])
-  const unused = { ...timeline('own', 10, 1), lineage: { supersedes: ['gone'] } }
-  expect(chosen(other, unused)).toEqual(['other', 'own'])
-  // A lineage without a start is from 0.5.0.
-  const guessed = { ...other, periods: [{ bases: [] }], lineage: { supersedes: ['own'] } }
-  expect(chosen(guessed, own)).toEqual(['own'])
-})
-
-test.each([
-  ['one cluster', 'c', []],
-  ['two clusters', 'd', ['2']],
-])(
-  'a restore replaces the undecided timelines of only one cluster: %s',
-  async (_, clusterId, kept) => {
-    const archive = new Archive()
-    await archive.begin('1', 1)
-    await archive.begin('2', 10)
-    archive.base('a', 10, { timeline: '2', clusterId })
-    const source = restoreLineageKey({ clusterId: 1n, revision: 20 })
-    await writeLineage(archive, source, { parent: id('1'), supersedes: [id('1')] })
-    await archive.begin('3', 20, 'restored')
-    const latest = latestTimelines(await readCatalogue(archive))
-    expect(latest.map((each) => each.id[0])).toEqual([...kept, '3'])
-  },
-)
 
 test.each([
   ['its own', 5, 8, 'new'],
@@ -383,23 +301,10 @@ test('without a record, an empty start hides nothing', async () => {
   expect([await archive.writer('2')(), await archive.found()]).toEqual(['1', '1'])
 })
 
-test.each([
-  ['b', '2', '2'],
-  ['ab', '1', 'unusable'],
-])(
-  'a second cluster on %s is restored only if it shares no member',
-  async (hosts, recorded, unrecorded) => {
-    const { archive } = await withSecond('empty', hosts)
-    expect([await archive.found('a'), await archive.found('b')]).toEqual(['1', recorded])
-    await archive.delete(currentKey)
-    expect(await archive.found('b')).toBe(unrecorded)
-  },
-)
-
 test.each(['0.5.0', '0.6.0'])(
   'a time that retention has removed is an error in an archive of %s',
   async (release) => {
-    const { archive, second } = await withSecond('restored')
+    const { archive, second } = await withSecond('automatic')
     await second()
     archive.drop(archive.base('a', 10, { timeline: '2' }))
     for (const index of [11, 12]) archive.base('a', index, { timeline: '2' })
@@ -410,6 +315,7 @@ test.each(['0.5.0', '0.6.0'])(
         supersedes: [id('1')],
       })
     }
+    await second()
     await expect(archive.restore(atHour(10.5))).rejects.toMatchObject({
       code: 'time-not-recorded',
       message: expect.stringContaining(`The archive also has:\n  ${id('1')}`),
@@ -452,6 +358,6 @@ test('the members of many timelines are read eight at a time', async () => {
     requests.pending--
     return get(...args)
   })
-  expect(await archive.found('a')).toBe('a')
+  expect(await archive.found()).toBe('unusable')
   expect(requests.most).toBe(8)
 })

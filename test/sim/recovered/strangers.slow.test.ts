@@ -7,6 +7,10 @@ import { backupFlags, Site, settleMs } from './site.js'
 
 const aloneFlags = (host: string) => [...clusterFlags(host, [host]), ...backupFlags]
 
+/** The timelines that a plan offers, newest first. */
+const timelinesIn = (next: readonly string[]) =>
+  next.flatMap((line) => /--from backup --timeline (\S+)$/.exec(line)?.[1] ?? [])
+
 /** Runs `recover` on a machine whose `--initial-cluster` names only itself. */
 async function recoverAlone(
   cluster: SimulatedCluster,
@@ -67,7 +71,7 @@ test('a machine joins unasked if either side names the other', async () => {
   expect(plans.map(({ action }) => action)).toEqual(['join', 'join', 'join'])
 })
 
-test('recover and an automatic restore choose the same timeline of a shared backup', async () => {
+test('recover asks for the timeline of a shared backup', async () => {
   const cluster = await SimulatedCluster.start({ names: ['a'], flags: backupFlags })
   await put(cluster, 'a', 'owner', 'a')
   await cluster.advance(settleMs)
@@ -83,7 +87,9 @@ test('recover and an automatic restore choose the same timeline of a shared back
   await put(cluster, 'z', 'owner', 'z')
   await cluster.advance(settleMs)
   cluster.wipeDisk('z')
-  expect(await recoverAlone(cluster, 'z')).toMatchObject({ action: 'seed', source: 'backup' })
+  const { action, next } = await recoverAlone(cluster, 'z')
+  expect(action).toBe('choose')
+  await recoverAlone(cluster, 'z', { from: 'backup', timeline: timelinesIn(next)[0] })
   expect(await ownerAfterStart()).toBe('z')
 })
 
@@ -98,8 +104,8 @@ test('a member that started empty at a new address is told how to restore its fo
   await put(cluster, 'moved', 'key', 'new')
   await cluster.advance(settleMs)
   await cluster.stop('moved')
-  const { givesUp } = await recoverAlone(cluster, 'moved', { from: 'backup', isDryRun: true })
-  const [, timeline] = /--from backup --timeline (\S+)$/m.exec(givesUp.join('\n'))
+  const { next } = await recoverAlone(cluster, 'moved', { from: 'backup', isDryRun: true })
+  const [, timeline] = timelinesIn(next)
   await recoverAlone(cluster, 'moved', { from: 'backup', timeline })
   cluster.machine('moved').start(flags)
   await cluster.converged(['moved'])

@@ -188,9 +188,6 @@ export class Ledger {
     disk.prepared = { hadBackup: hadBackup && isDone === true, isIdle: !site.hasOpenRecord(name) }
     if (plan?.action === 'seed') disk.prepared.sourceRevision = plan.position.revision
     if (from === 'cluster') disk.isWaived = true
-    // The plan has named the timeline that the oracle takes for the backup.
-    const isPassedOver = plan?.givesUp.some((line) => line.includes("which is another cluster's"))
-    if (isPassedOver) for (const key of site.backup.held) this.givenUp.add(key)
     if (from === 'cluster' || (!from && !to)) return
     const moment = this.momentOf(to)
     const revisions = moment?.keys.map((key) => this.writes.get(key).revision)
@@ -206,7 +203,7 @@ export class Ledger {
     const isAmbiguous = [...this.writes].some(
       ([key, { revision }]) => revision === last && !source.includes(key),
     )
-    const isKnown = from === 'local' ? !disk.isWaived : hadBackup && !isAmbiguous && !isPassedOver
+    const isKnown = from === 'local' ? !disk.isWaived : hadBackup && !isAmbiguous
     if (isDone && isKnown) disk.prepared.promised = source
     const unserved = (each: string) => (each !== name && this.disks.get(each).unserved) || []
     const seen = site.names

@@ -255,5 +255,6 @@ function printed({ plan, error }: CommandResult): string[] {
 
 function requestIn(text: string): RecoveryRequest | undefined {
   const from = /metastore recover.* --from (local|backup|cluster)\b/.exec(text)?.[1]
-  return from === undefined ? undefined : { from: from as 'local' | 'backup' | 'cluster' }
+  const timeline = from === 'backup' ? /--timeline ([\da-f.]+)/.exec(text)?.[1] : undefined
+  return from && { from: from as 'local' | 'backup' | 'cluster', timeline }
 }

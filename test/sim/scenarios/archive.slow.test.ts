@@ -82,10 +82,7 @@ test.each(['an empty', 'a restored', 'a forced'] as const)(
     expect(timelines).toEqual([oldTimeline, expect.any(String)])
     await expectRestorable(cluster, [...old].slice(-1), oldTimeline)
     await expectRestorable(cluster, [...fresh].slice(-2), timelines[1])
-    const latest = restore(bucket.objects, { kind: 'latest' })
-    // The forced member was behind the archive.
-    if (successor === 'a forced') await expect(latest).rejects.toThrow('--timeline')
-    else expect((await latest).contents).toContain(successor === 'an empty' ? 'old' : 'new')
+    await expect(restore(bucket.objects, { kind: 'latest' })).rejects.toThrow('--timeline')
   },
 )
 

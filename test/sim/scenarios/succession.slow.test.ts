@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { currentKey } from '../../../src/archive/format/index.js'
-import { toHexId } from '../../../src/base/ids.js'
 import { defaultRaise, restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
-import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
+import { type RecoveryRequest, recover } from '../../../src/extras/recovery/recover/recover.js'
+import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
 import { put } from './requests.js'
@@ -88,41 +88,36 @@ test.each([{ isUsed: false }, { isUsed: true }])(
     await cluster.advance(3 * settleMs)
     expect(await problemsOf(cluster)).toContain('backup-unused')
     lose(cluster)
+    if (isUsed) {
+      await expect(cluster.start('a', ['--restore-if-empty'])).rejects.toThrow('--timeline')
+      const configuration = configurationOf([...clusterFlags('a', ['a']), ...flags])
+      const run = (request: RecoveryRequest) =>
+        cluster.complete(
+          cluster
+            .machine('a')
+            .runCommand((environment) => recover(configuration, environment, request)),
+        )
+      const { next } = (await run({})).plan
+      const offered = next.flatMap(
+        (line) => /--from backup --timeline (\w+)$/.exec(line)?.[1] ?? [],
+      )
+      expect(offered).toHaveLength(2)
+      await run({ from: 'backup', timeline: offered[1] })
+    }
     await cluster.start('a', ['--restore-if-empty'])
+    expect(await problemsOf(cluster)).toEqual([])
     const { kvs } = await cluster.complete(cluster.store('a').range({ key: Buffer.from('key') }))
     expect(kvs.map(({ value }) => Buffer.from(value).toString())).toEqual(['old'])
   },
 )
 
-test.each([
-  { isBehind: false, earlierStarts: 0 },
-  { isBehind: false, earlierStarts: 2 },
-  { isBehind: true, earlierStarts: 0 },
-  { isBehind: true, earlierStarts: 2 },
-])('a forced survivor is current unless it is behind: %j', async ({ isBehind, earlierStarts }) => {
+test('a forced survivor is current only once the record is deleted', async () => {
   const cluster = await SimulatedCluster.start({ flags })
   await put(cluster, 'a', 'key', 'old')
   await cluster.advance(settleMs)
-  if (isBehind) await cluster.stop('a')
-  await cluster.advance(settleMs)
-  await put(cluster, 'b', 'key', 'new')
-  await cluster.advance(settleMs)
   for (const name of cluster.running) cluster.kill(name)
-  // Each of these archives a change in a new timeline, and ends before its first snapshot is stored.
-  cluster.bucket.snapshotUploadMs = 10 * settleMs
-  for (let count = 0; count < earlierStarts; count++) {
-    await cluster.start('a', ['--force-new-cluster'])
-    await cluster.advance(settleMs)
-    const learner = { peerUrls: [`http://new-${count}:2380`], isLearner: true }
-    await cluster.complete(cluster.store('a').cluster.addMember(learner))
-    await cluster.advance(settleMs)
-    const record = `${dataDirectory}/forced-${toHexId(cluster.idOf('a'))}`
-    cluster.kill('a')
-    cluster.machine('a').disk.erase(record)
-  }
-  cluster.bucket.snapshotUploadMs = 0
   await cluster.start('a', ['--force-new-cluster'])
-  expect((await problemsOf(cluster)).includes('backup-not-current')).toBe(isBehind)
+  expect(await problemsOf(cluster)).toContain('backup-not-current')
   cluster.bucket.objects.delete(currentKey)
   await cluster.advance(settleMs)
   expect(await problemsOf(cluster)).not.toContain('backup-not-current')
@@ -159,6 +154,10 @@ test.each(['automatic', 'file'])(
       }
       await cluster.start('a', ['--restore-if-empty'])
       expect(cluster.store('a').getRaftStatus().term).toBeGreaterThan(term)
+      if (how === 'file') {
+        expect(await problemsOf(cluster)).toEqual(['backup-not-current'])
+        cluster.bucket.objects.delete(currentKey)
+      }
       expect(await problemsOf(cluster)).toEqual([])
     }
   },

@@ -1,7 +1,7 @@
 // Complications of losing every volume, despite which a cluster with the chart's flags restores itself.
 
 import { expect, test } from 'vitest'
-import { readCatalogue } from '../../../src/archive/format/index.js'
+import { currentKey, readCatalogue } from '../../../src/archive/format/index.js'
 import { restoreSpaceBytes } from '../../../src/archive/replay/index.js'
 import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf } from '../world/bucket.js'
@@ -55,6 +55,11 @@ test('an abandoned member has written to the backup', async () => {
   await cluster.converged(['old'])
   await archive('abandoned', 'old')
   expect(problemsOf(cluster, 'old')).toContain('backup-not-current')
+  await cluster.advance(archiveMs)
+  expect(problemsOf(cluster, 'a')).toContain('backup-not-current')
+  await cluster.stop('old')
+  cluster.bucket.objects.delete(currentKey)
+  await cluster.advance(archiveMs)
   loseAll()
   await startAll()
   expect(await read(cluster, 'a', 'key')).toBe('restored')

@@ -1,7 +1,6 @@
 import { hasCode, type MetastoreError } from '../../../base/errors/errors.js'
 import type { Target } from '../../target/index.js'
 import { abandonedKey } from '../files/abandoned.js'
-import { type Ancestry, readAncestry, timelineAncestryKey } from '../files/ancestry.js'
 import { claimKey, type RecoveryClaim, readClaim } from '../files/claim.js'
 import { type CurrentRecord, currentKey, readCurrent } from '../files/current.js'
 import { readLineage, type TimelineLineage, timelineLineageKey } from '../files/lineage.js'
@@ -43,8 +42,6 @@ export interface Timeline {
   readonly fork?: WriterSet | undefined
   /** Undefined unless a parent is recorded. */
   readonly lineage?: TimelineLineage | undefined
-  /** Read only if another timeline may take the current one's place. */
-  readonly ancestry?: Ancestry | undefined
   /** Set if it has the mark of an abandoned timeline, which may be void. */
   readonly isMarked?: true
   /** Set if one of its files could not be read, so that it may hold more than is shown. */
@@ -114,9 +111,6 @@ async function listOnce(
   const claim = listing.keys.has(claimKey) ? await readClaim(target, signal) : undefined
   const problems = current?.damage === undefined ? [] : [current.damage]
   const ids = new Set([...listing.bases, ...listing.runs].map(({ timeline }) => timeline))
-  const contenders = current?.timeline
-    ? [...ids].filter((id) => !current.passedOver.includes(id))
-    : []
   for (const id of ids) {
     const report = (error: unknown) => {
       if (!hasCode(error, 'data-corrupt')) throw error
@@ -129,11 +123,6 @@ async function listOnce(
     const lineage = listing.keys.has(lineageKey)
       ? await readLineage(skipping, lineageKey, signal).catch(report)
       : undefined
-    const ancestryKey = timelineAncestryKey(id)
-    const ancestry =
-      contenders.length > 1 && contenders.includes(id) && listing.keys.has(ancestryKey)
-        ? await readAncestry(target, ancestryKey, signal)
-        : undefined
     const histories = await findHistories(reader, survey)
     const unreadable = [...failures].find(([key]) => key.startsWith(`${archiveFolder}/${id}-`))?.[1]
     // A timeline that cannot be read at all may still be the latest.
@@ -147,7 +136,6 @@ async function listOnce(
         ...timeline,
         fork,
         lineage,
-        ancestry,
         unreadable,
         unreadableEnd:
           timeline.periods.length === 0

@@ -1,6 +1,5 @@
 import type { Target } from '../../target/index.js'
 import { type Abandonment, readAbandoned } from '../files/abandoned.js'
-import { isReplaced } from '../files/ancestry.js'
 import type { RecoveryClaim } from '../files/claim.js'
 import type { TimelineLineage } from '../files/lineage.js'
 import { snapshotDateMs } from '../files/names.js'
@@ -11,30 +10,14 @@ type Timelines = Pick<Catalogue, 'timelines' | 'current'>
 /** Returns the timelines that may hold the latest state, oldest first. Unless there is exactly one, the operator must choose. */
 export function latestTimelines({ timelines, current }: Timelines): readonly Timeline[] {
   if (current?.damage !== undefined) return timelines
-  if (current?.timeline === undefined) return withoutReplaced(withoutUnused(timelines))
-  // A successor's writer may have died before it moved the record, or be of an earlier release.
-  const line = new Set([current.timeline])
-  for (const id of line) {
-    for (const each of timelines) {
-      const isNew = !current.passedOver.includes(unforkedId(each))
-      if (isNew && succeeds(each, id)) line.add(unforkedId(each))
-    }
-  }
-  const latest = withoutReplaced(timelines.filter((each) => line.has(unforkedId(each))))
+  if (current?.timeline === undefined) return withoutUnused(timelines)
+  const isCurrent = (each: Timeline) => unforkedId(each) === current.timeline
+  if (!timelines.some(isCurrent)) return []
   return timelines.filter(
-    (each) => latest.includes(each) || latest.some((other) => isRecoveryOf(each, other)),
+    (each) =>
+      isCurrent(each) ||
+      (hasWrites(each) && mayHaveBase(each) && !current.passedOver.includes(unforkedId(each))),
   )
-}
-
-/**
- * Whether a recovery has replaced `other`, and gone on further in `timeline`. The record and the lineages
- * need not show that, because they may come from an earlier copy of the archive.
- */
-function isRecoveryOf(timeline: Timeline, other: Timeline): boolean {
-  const origins = originsOf(other)
-  const isLater = timeline.periods.length > 0 && timeline.end.timeMs > other.end.timeMs
-  if (!isLater || origins.includes(unforkedId(timeline))) return false
-  return isReplaced({ origins, ancestry: other.ancestry }, timeline.ancestry ?? [])
 }
 
 /** The timeline itself, and those that it descends from or supersedes. */
@@ -43,40 +26,19 @@ export function originsOf(timeline: Timeline): string[] {
   return [unforkedId(timeline), ...(parent ? [parent] : []), ...supersedes]
 }
 
-/**
- * Like {@link latestTimelines}, for members whose flags give them `clusterId`. While no record names a
- * timeline, the rule of 0.5.0 applies: another cluster counts only if it may have been restored from theirs.
- */
-export function latestTimelinesOf(catalogue: Timelines, clusterId: string): readonly Timeline[] {
-  const latest = latestTimelines(catalogue)
-  if ((catalogue.current?.timeline ?? catalogue.current?.damage) !== undefined) return latest
-  const own = latest.filter((each) => each.clusterId === clusterId && hasWrites(each))
-  // Only later releases record a start. 0.5.0 did not always record a parent.
-  const mayFollow = (each: Timeline, earlier: Timeline) =>
-    startMsOf(each) >= earlier.end.timeMs ||
-    (each.lineage?.startMs !== undefined && succeeds(each, unforkedId(earlier)))
-  return latest.filter(
-    (each) =>
-      // Only its manifests name a timeline's cluster, and they can be lost.
-      [clusterId, ''].includes(each.clusterId) ||
-      each.unreadable !== undefined ||
-      own.every((earlier) => mayFollow(each, earlier)),
-  )
-}
-
 /** Returns the timelines that may have been current at a time, even if retention has removed it. */
 export function timelinesAt(
   { timelines, current }: Timelines,
   timeMs: number,
 ): readonly Timeline[] {
   const begun = timelines.filter((each) => earliestStartMs(each, timelines) <= timeMs)
-  if (current?.damage !== undefined) return begun
-  if (current?.timeline === undefined) return withoutReplaced(begun)
+  if (current?.timeline === undefined) return begun
   const latest = latestTimelines({ timelines, current })
   const holding = latest.filter((each) => begun.includes(each))
   if (holding.length > 0) return holding
   const earlier = begun.filter((each) => latest.some((other) => succeeds(other, unforkedId(each))))
-  return earlier.length > 0 ? withoutReplaced(earlier) : latest
+  if (earlier.length === 0) return latest
+  return earlier.filter((each) => !earlier.some((other) => hasFollowed(other, each)))
 }
 
 function earliestStartMs(timeline: Timeline, all: readonly Timeline[]): number {
@@ -109,26 +71,20 @@ function withoutUnused(timelines: readonly Timeline[]): readonly Timeline[] {
   return newest === undefined ? timelines : [newest]
 }
 
-/** The rule of 0.5.0, for the timelines that no record has decided on. */
-function withoutReplaced(timelines: readonly Timeline[]): Timeline[] {
-  return timelines.filter(
-    (each) => !timelines.some((other) => supersedes(other, each) || restarts(other, each)),
-  )
+/** Nothing can be restored from a timeline without a base. */
+export function mayHaveBase({ periods, unreadable }: Timeline): boolean {
+  return periods.length > 0 || unreadable !== undefined
 }
 
-/** Whether the first timeline may be either a recovery or a copy of the second. */
-export function contests({ lineage }: Timeline, other: Timeline): boolean {
-  return lineage?.contests?.includes(unforkedId(other)) === true
-}
-
-/** Whether `timeline` may take the place of `other`, once it has a base. */
+/** Whether `timeline` began with the permission to take the place of `other`, and has not been passed over since. */
 export function mayReplace(
   timeline: Timeline,
   other: Timeline,
-  current: Timelines['current'],
+  current?: Timelines['current'],
 ): boolean {
-  if (current?.passedOver.includes(unforkedId(timeline)) || contests(timeline, other)) return false
-  return timeline.lineage?.supersedes.includes(unforkedId(other)) === true
+  const { supersedes = [], contests = [] } = timeline.lineage ?? {}
+  if (current?.passedOver.includes(unforkedId(timeline))) return false
+  return supersedes.includes(unforkedId(other)) && !contests.includes(unforkedId(other))
 }
 
 /** Returns the newest successor without a base, unless `timeline` went on after that began. */
@@ -183,22 +139,15 @@ export function lineageFrom({ timelines }: Catalogue, parent: Timeline): Timelin
   return { parent: unforkedId(parent), supersedes: [...related] }
 }
 
-/** Whether `other` has taken the place of `timeline`, which has been silent since. */
-function supersedes(other: Timeline, timeline: Timeline): boolean {
-  if (!succeeds(other, unforkedId(timeline)) || contests(other, timeline)) return false
-  return lastActiveMs(timeline) <= startMsOf(other)
+/** Whether `later` has taken the place of `earlier`, which has been silent since. It never chooses the latest state. */
+export function hasFollowed(later: Timeline, earlier: Timeline): boolean {
+  if (later.periods.length === 0 || !mayReplace(later, earlier)) return false
+  return lastActiveMs(earlier) <= startMsOf(later)
 }
 
 function lastActiveMs(timeline: Timeline): number {
   const snapshotMs = snapshotDateMs(timeline.periods.at(-1)?.bases.at(-1)?.snapshot ?? '') ?? 0
   return Math.max(timeline.end.timeMs, snapshotMs)
-}
-
-/** A timeline's first writer can die before its snapshot, and the next start or continue another. */
-function restarts(other: Timeline, { periods, clusterId, end, unreadable }: Timeline): boolean {
-  if (periods.length > 0 || unreadable !== undefined || other.periods.length === 0) return false
-  const isLater = startMsOf(other) >= end.timeMs || other.end.timeMs > end.timeMs
-  return other.clusterId === clusterId && isLater
 }
 
 export function unforkedId({ id }: Pick<Timeline, 'id'>): string {

@@ -8,11 +8,11 @@ import { archiveFolder } from './names.js'
 
 /** Says which timeline a restore loads. The IDs never name a fork. */
 export interface CurrentRecord {
-  /** Undefined if an earlier release left several, and none has been chosen. */
+  /** Undefined if there are several, and none has been chosen. */
   readonly timeline?: string | undefined
-  /** The other timelines that existed by then. None of them can succeed it. */
+  /** The other timelines that it was chosen over. A restore ignores them. */
   readonly passedOver: readonly string[]
-  /** Asks the timeline's writer, if there still is one, to pass over a contender. */
+  /** Asks the timeline's writer, if there still is one, to read the archive again and clear this. */
   readonly isContested?: boolean | undefined
   /** Set, instead of the other fields, if the file is damaged. */
   readonly damage?: string

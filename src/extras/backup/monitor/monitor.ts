@@ -264,7 +264,7 @@ export class BackupMonitor {
     const { detail, remedy } = rivalProblem(rival, subject)
     const message = rival.isUnused
       ? 'this cluster started empty, but its backup holds earlier data'
-      : "this cluster's timeline is not the backup's current one"
+      : "a restore would not choose this cluster's timeline"
     environment.logger.error(message, {
       location: subject.location,
       timeline: rival.timeline.id,

@@ -136,7 +136,7 @@ export function rivalProblem(rival: Rival, { location, revision }: Subject): Pro
       )
     : problem(
         'backup-not-current',
-        `this cluster's timeline is not the current one in ${location}, which also holds timeline ${id} up to revision ${end.revision}; ${costs}`,
+        `a restore would not choose this cluster's timeline in ${location}, which also holds timeline ${id} up to revision ${end.revision}; ${costs}`,
       )
   return { ...found, remedy: found.remedy.replace('TIMELINE', id) }
 }

@@ -13,6 +13,8 @@ export interface ParentOptions {
   readonly target: Target
   /** Returns the archive that gets the record, if any. Default: the source. */
   readonly recordIn?: ((source: Target, parent: Timeline) => Target | undefined) | undefined
+  /** Whether `--restore-if-empty` restores, whose cluster takes the parent's place without being asked. */
+  readonly isAutomatic?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -21,15 +23,17 @@ export interface ParentOptions {
  * warnings: the restore does not depend on the record, so the archive may be read-only.
  */
 export async function recordParent(
-  { target: source, recordIn = () => source, signal }: ParentOptions,
+  { target: source, recordIn = () => source, isAutomatic, signal }: ParentOptions,
   catalogue: Catalogue,
   parent: Timeline,
   restored: Restored,
 ): Promise<string[]> {
   const target = recordIn(source, parent)
   if (target === undefined) return []
+  const lineage = lineageFrom(catalogue, parent)
+  const contests = isAutomatic ? [] : lineage.supersedes
   try {
-    await writeLineage(target, restoreLineageKey(restored), lineageFrom(catalogue, parent), signal)
+    await writeLineage(target, restoreLineageKey(restored), { ...lineage, contests }, signal)
     return []
   } catch (error) {
     return [

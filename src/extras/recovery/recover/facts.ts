@@ -126,8 +126,8 @@ export type BackupFacts = {
   readonly timelines?: readonly string[]
   readonly highest?: Pick<Position, 'revision' | 'term'>
   readonly ends?: readonly Position[]
-  /** The latest timelines of other clusters, if this member's own is not among them. */
-  readonly passedOver?: readonly string[]
+  /** The timelines among which the operator must choose, newest first. Empty if there is no choice to make. */
+  readonly candidates?: readonly { readonly id: string; readonly end: Position }[]
   /** Whether any snapshot was saved with topic records. */
   readonly hasRecords?: boolean
   /** Set if the cluster has moved to another archive. */

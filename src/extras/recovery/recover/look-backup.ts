@@ -10,6 +10,7 @@ import {
   type Position,
   pendingClaim,
   pendingSuccessor,
+  planRestore,
   readAllRecovered,
   readAncestry,
   readCatalogue,
@@ -28,12 +29,10 @@ import { openObject, type Target } from '../../../archive/target/index.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
 import { pause } from '../../../base/time/clock.js'
-import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import type { MemberEnvironment } from '../../../member/environment.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { recordsPathOf, SavedTopics } from '../../../topics/backup/index.js'
 import { readArchiveState } from '../../backup/archive-state.js'
-import { findCandidates, planLatest } from '../../backup/own-timeline.js'
 import { nameFile, withSnapshot } from '../../backup/restore/restore.js'
 import { type PointRequest, planWithin } from '../../backup/restore/restore-point.js'
 import { findRecords } from '../../backup/restore/restore-topics.js'
@@ -51,7 +50,6 @@ const pollMs = 500
  * @param ownClusterId is that of the local data. Default: the backup's.
  */
 export async function lookAtBackup(
-  flags: MemberConfiguration,
   target: Target,
   { disk, signal }: Environment,
   ownClusterId: bigint | undefined,
@@ -60,7 +58,7 @@ export async function lookAtBackup(
   try {
     const { catalogue, isUsed, unmounted } = await readArchiveState(target, disk, signal)
     const { timelines, claim } = catalogue
-    const candidates = await findCandidates(flags, target, catalogue, signal)
+    const latest = latestTimelines(catalogue)
     const clusterId = ownClusterId ?? claim?.clusterId
     const highestOf = (field: keyof Position) =>
       Math.max(0, ...timelines.map(({ end }) => end[field]))
@@ -76,22 +74,23 @@ export async function lookAtBackup(
         clusterId === undefined ? [] : await readAncestry(target, recoveredKey(clusterId), signal),
       timelines: [...new Set(timelines.map(unforkedId))],
       highest: { revision: Math.max(highestOf('revision'), ...raised), term: highestOf('term') },
-      ends: latestTimelines(catalogue).map(({ end }) => end),
+      ends: latest.map(({ end }) => end),
+      candidates: (latest.length > 1 ? latest.toReversed() : [])
+        .filter(({ periods }) => periods.length > 0)
+        .map(({ id, end }) => ({ id, end })),
       claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
-      members: await membersOf(target, catalogue, candidates, signal),
+      members: await membersOf(target, catalogue, signal),
       hasRecords: await hasRecords(target, signal),
       snapshot: await newestSnapshot(target, catalogue, signal),
     }
     if (unmounted !== undefined) throw unmounted
     if (!isUsed) return { ...found, kind: 'empty' }
-    const { timeline, through: end } = planLatest(catalogue, candidates)
+    const { timeline, through: end } = planRestore(catalogue, { kind: 'latest' })
     if (timeline.unreadable !== undefined) throw timeline.unreadable
     const memberIds = found.members.map(({ id }) => id)
     const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
     const abandoned = await findAbandonment(target, timeline, signal)
-    const latest = latestTimelines(catalogue).map(({ id }) => id)
-    const passedOver = latest.includes(timeline.id) ? [] : latest
-    return { ...found, kind: 'data', abandoned, history, timeline: timeline.id, passedOver }
+    return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
   } catch (error) {
     signal?.throwIfAborted()
     if (hasCode(error, 'backup-key')) return { ...found, kind: 'locked', problem: error.message }
@@ -130,7 +129,7 @@ export async function lookAtPoint(
   return {
     kind: 'backup',
     location: target.locate(),
-    members: await membersOf(target, catalogue, latestTimelines(catalogue), signal),
+    members: await membersOf(target, catalogue, signal),
     clusterId: clusterIdOf(timeline),
     hasRecords: await hasRecords(target, signal),
     abandoned: await findAbandonment(target, timeline, signal),
@@ -221,11 +220,10 @@ async function hasRecords(target: Target, signal: AbortSignal | undefined): Prom
 async function membersOf(
   target: Target,
   catalogue: Catalogue,
-  timelines: readonly Timeline[],
   signal: AbortSignal | undefined,
 ): Promise<ArchivedMember[]> {
   const members: ArchivedMember[] = []
-  for (const latest of timelines) {
+  for (const latest of latestTimelines(catalogue)) {
     for (const timeline of [latest, pendingSuccessor(catalogue, latest)]) {
       if (timeline) members.push(...((await readLatestMembers(target, timeline, signal)) ?? []))
     }

@@ -71,6 +71,6 @@ export async function lookAtConfigured(
   own: OwnFacts,
 ): Promise<RecoveryFacts['backup']> {
   if (configured === undefined) return undefined
-  const found = await lookAtBackup(configuration, configured, environment, storedClusterIds(own)[0])
+  const found = await lookAtBackup(configured, environment, storedClusterIds(own)[0])
   return { ...found, isContinuous: configuration.backups?.continuous !== undefined }
 }

@@ -101,6 +101,10 @@ export function choices(facts: RecoveryFacts): string[] {
         ? advise('keep-peer-data', { label })
         : `to keep ${label}: ${command} --from ${kind}`,
     )
+  for (const { id, end } of backup?.candidates ?? [])
+    lines.push(
+      `to keep the backup's timeline up to ${describePosition(end)}: ${command} --from backup --timeline ${id}`,
+    )
   if (backup?.snapshot)
     lines.push(
       `to restore the newest snapshot: ${command} --from ${shellWord(backup.snapshot.location)}`,

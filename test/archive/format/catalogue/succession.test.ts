@@ -6,6 +6,7 @@ import {
   readCatalogue,
   readLineage,
   timelineLineageKey,
+  writeCurrent,
   writeLineage,
 } from '../../../../src/archive/format/index.js'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
@@ -25,19 +26,24 @@ async function latest(archive: SampleArchive) {
   return latestTimelines(await readCatalogue(archive)).map((each) => each.id[0])
 }
 
-test('a restore supersedes its parent and earlier restores, but no other cluster', async () => {
+function choose(archive: SampleArchive, timeline: string, passedOver: string) {
+  return writeCurrent(archive, { timeline: id(timeline), passedOver: [...passedOver].map(id) })
+}
+
+test('a restore reads the current timeline, and asks if another is not passed over', async () => {
   const archive = new SampleArchive()
   await add(archive, '1', 1)
   await add(archive, '2', 10, '1')
-  expect(await archive.restore()).toBe('[10] 11 12')
   await add(archive, '3', 20, '1')
+  expect(await latest(archive)).toEqual(['1', '2', '3'])
+  await choose(archive, '3', '12')
   expect(await archive.restore()).toBe('[20] 21 22')
   expect(await archive.restore({ kind: 'time', timeMs: 15 * hourMs })).toBe('[10] 11 12')
   expect(await archive.restore({ kind: 'latest' }, '1')).toBe('[1] 2 3')
   await add(archive, '4', 30)
-  await add(archive, '5', 40, '2')
-  expect(await latest(archive)).toEqual(['4', '5'])
+  expect(await latest(archive)).toEqual(['3', '4'])
   await expect(archive.restore()).rejects.toThrow('choose one with --timeline')
+  expect(await archive.restore({ kind: 'time', timeMs: 25 * hourMs })).toBe('[20] 21 22')
 })
 
 test('only a listed lineage is requested', async () => {
@@ -50,31 +56,32 @@ test('only a listed lineage is requested', async () => {
   expect(requested).toEqual([timelineLineageKey(id('2'))])
 })
 
-test('a copy does not supersede a cluster that goes on', async () => {
+test('a restore asks for a time at which two earlier clusters ran', async () => {
   const archive = new SampleArchive()
   await add(archive, '1', 1)
   await add(archive, '2', 10, '1')
   await archive.run('a', [3, 11])
-  expect(await latest(archive)).toEqual(['1', '2'])
+  await add(archive, '3', 20, '1')
+  await choose(archive, '3', '12')
+  await expect(archive.restore({ kind: 'time', timeMs: 15 * hourMs })).rejects.toThrow('--timeline')
 })
 
-test('a successor without a snapshot, or with a damaged lineage, leaves the choice open', async () => {
+test('a timeline without a snapshot leaves the choice open only if none is current', async () => {
   const archive = new SampleArchive()
   await add(archive, '1', 1)
   archive.files.delete((await add(archive, '2', 10, '1')).snapshot)
   expect(await latest(archive)).toEqual(['1', '2'])
-  await add(archive, '3', 20, '1')
-  expect(await latest(archive)).toEqual(['3'])
-  archive.flip(timelineLineageKey(id('3')))
-  expect(await latest(archive)).toEqual(['1', '3'])
+  await choose(archive, '1', '')
+  expect(await latest(archive)).toEqual(['1'])
 })
 
 test.each(['get', 'list'])(
-  'a timeline that denies %s matters only if it is the latest',
+  'a timeline that denies %s matters only if it is not passed over',
   async (method) => {
     const archive = new SampleArchive()
     await add(archive, '1', 1)
     await add(archive, '2', 10, '1')
+    await choose(archive, '2', '1')
     let denied = '1'
     const read = archive[method].bind(archive)
     archive[method] = async (name, options) => {
@@ -87,6 +94,7 @@ test.each(['get', 'list'])(
       code: 'backup-denied',
     })
     denied = '2'
+    await choose(archive, '1', '')
     await expect(archive.restore()).rejects.toThrow('choose one with --timeline')
     expect(await archive.restore({ kind: 'latest' }, '1')).toBe('[1] 2 3')
   },
