@@ -111,7 +111,6 @@ export {
   writeOffer,
 } from './files/offer.js'
 export {
-  countSchema,
   describePosition,
   isSamePosition,
   type Position,
