@@ -270,7 +270,7 @@ export class ArchiveWriter {
     await this.#ended
   }
 
-  /** The lag leaves out changes of members, for which a writer before 0.6.0 stores no segment. */
+  /** Includes changes of members, which the lag leaves out. */
   get #lastChangeIndex(): number {
     const { lastChangeIndex, membership } = this.#options.log
     return Math.max(lastChangeIndex, membership.index)

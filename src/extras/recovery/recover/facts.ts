@@ -100,9 +100,8 @@ export interface RunningPeer {
   readonly memberId: bigint | undefined
   readonly members: readonly (ArchivedMember & { readonly isConnected: boolean })[]
   readonly isServing: boolean
-  /** Undefined before 0.8.0. */
   readonly history: History | undefined
-  /** Its partitions, by group ID. Undefined before 0.9.0, while it catches up, or if the local data has no records. */
+  /** Its partitions, by group ID. Undefined while it catches up, or if the local data has no records. */
   readonly lineages?: ReadonlyMap<bigint, Lineage | undefined> | undefined
   /** What it began with, if it was the seed of a recovery that recorded no fork. */
   readonly source?: History | undefined
