@@ -14,7 +14,7 @@ import { storeRoute } from '../call-options.js'
 /** Provides the client activity of each member. */
 export interface MemberActivities {
   readonly activity: ActivityLog
-  /** @throws MetastoreError if the member does not respond; `unimplemented` before 0.4.0 */
+  /** @throws MetastoreError if the member does not respond */
   askActivity(
     memberId: bigint,
     request: GetClientActivityRequest,
