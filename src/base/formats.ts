@@ -46,7 +46,7 @@ const storedFormats = {
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
-  /** A bucket in a backup. etcd and releases before 0.3.0 ignore it. It stays at 1 without uncertain times. */
+  /** A bucket in a backup. etcd and releases before 0.3.0 ignore it. */
   backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0', 2: '0.4.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
@@ -70,7 +70,7 @@ const storedFormats = {
   archiveMemory: { name: 'archive memory', introducedIn: { 1: '0.10.0' } },
   /** The empty files `encryption/vVERSION-KEYID`. The version covers an encrypted archive's layout. */
   archiveEncryption: { name: 'encryption marker', introducedIn: { 1: '0.8.0' } },
-  /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. It returns to 1 once the recovery is finished. */
+  /** `recovery.json`, which `recover` leaves for the next start. Earlier releases ignore it beside data. */
   recoveryRecord: { name: 'recovery record', introducedIn: { 1: '0.8.0', 2: '0.9.0' } },
   /** What a machine holds during a recovery. Earlier releases ignore the file. */
   recoveryOffer: { name: 'recovery offer', introducedIn: { 1: '0.9.0' } },
@@ -86,7 +86,7 @@ const storedFormats = {
   startMarkers: { name: 'start marker', introducedIn: { 1: '0.7.0', 2: '0.8.0', 3: '0.9.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
-  /** A client's `cacheFile`. It is not in a data directory, and stays at 1 without leased keys. */
+  /** A client's `cacheFile`. It is not in a data directory, and is written in 1, because nothing uses what 2 added. */
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
   /** The field `earlier` in that file. Earlier releases ignore it, and any other version counts as absent. */
   cacheFallback: { name: 'cache fallback', introducedIn: { 1: '0.9.0' } },
@@ -98,7 +98,7 @@ const storedFormats = {
   nextCas: { name: 'next CAs', introducedIn: { 1: '0.6.0' } },
   /** What `export` writes as JSON or YAML. Its writer also runs in the web UI, and has its own `exportVersion`. */
   exportFile: { name: 'export file', introducedIn: { 1: '0.3.0' } },
-  /** The value of a leased key that a client writes. Servers do not read it. It stays at 1 until the instance exits. */
+  /** The value of a leased key that a client writes. Servers do not read it. */
   instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0', 2: '0.8.0' } },
   /** A leased key of `run --on-change rolling`. Any other version counts as no verdict. */
   rolloutVerdict: { name: 'rollout verdict', introducedIn: { 1: '0.8.0' } },

@@ -304,7 +304,7 @@ export async function restore(
     const ancestry = options.ancestry ? ancestryCommand(options.ancestry) : undefined
     const restored = { ...contents, ancestry, chooseCompaction }
     await fill(directory, restored, source.spill, { ...options, term })
-    // Without the file, 0.4.0 would take the directory for one that has already run.
+    // Without the file, the directory would look like one that has already run.
     const directoryId = randomPositiveId(environment.random)
     await writeIdentities(directory.storage, newIdentities(directoryId, Math.max(revision, 1)))
     await source.verify?.()
