@@ -28,9 +28,6 @@ const entries = [
   { file: 'vitest', title: 'metastore-server/vitest', note: 'A server for a Vitest run.' },
 ]
 
-/** Type parameters that only steer inference. Callers never pass them. */
-const hiddenTypeParameter = /<_?Erased>/
-
 type Member = ts.ClassElement | ts.TypeElement
 
 /** Renders the API reference from the TSDoc of the package's entry points. */
@@ -161,7 +158,6 @@ class ApiPage {
       .replace(/\/\*.*?\*\/|\/\/ [^\n]*/gs, '')
       .replace(/(?<=[\w>\])'])\n\s*(?=\w+\??[:(])/g, '; ')
       .replace(/\s+/g, ' ')
-      .replace(hiddenTypeParameter, '')
       .replace(/^get (\w+)\(\)/, '$1')
       .replace(/^\*|(?<=: )\| /g, '')
       .replace(/(?<=[(<]) |,? (?=[)>])|\b(?:async|override) |[;,]? ?$/g, '')
@@ -193,10 +189,8 @@ class ApiPage {
   }
 
   /** Returns what a compatibility helper means to a caller, or undefined for any other type. */
-  #withoutHelper({ typeName, typeArguments }: ts.TypeReferenceNode): string | undefined {
-    const name = typeName.getText()
-    if (name === 'Unfaked' && typeArguments?.[0]) return this.#print(typeArguments[0])
-    return name === 'PinoOption' ? 'PinoLike' : undefined
+  #withoutHelper({ typeName }: ts.TypeReferenceNode): string | undefined {
+    return typeName.getText() === 'PinoOption' ? 'PinoLike' : undefined
   }
 
   #identifier(node: ts.Identifier): string {

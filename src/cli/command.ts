@@ -39,7 +39,6 @@ export async function runCommand(process: CommandProcess): Promise<number> {
 }
 
 async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<number> {
-  for (const warning of command.warnings) printProblem(process.stderr, warning)
   const run = await loadHandler(command.name)
   const { completeConnection, withAdvice } = await import('./commands/shared/connection-setup.js')
   try {

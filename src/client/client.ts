@@ -126,14 +126,6 @@ export interface LockOptions {
 }
 
 /**
- * `Result` for a caller, but `any` when a function is assigned to the overloaded method, because
- * TypeScript then replaces type parameters with `any`. A fake or wrapper that knows nothing of
- * `previous` therefore compiles. The indexing keeps `Erased` from being inferred. Both overloads
- * need the type parameter, or the parameters of such a function would not be inferred.
- */
-type Unfaked<Result, Erased> = Result & [Erased][Erased extends unknown ? 0 : never]
-
-/**
  * A small client with the same API for embedded and remote stores. Keys are strings, and so are
  * values unless you use {@link json} or {@link bytes}. Failures are MetastoreErrors identified by
  * `code`. Invalid arguments cause a TypeError. Reads return `Value` and writes take `Input`, which
@@ -225,24 +217,17 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   }
 
   /** Returns the new revision and the replaced entry. */
-  put<Erased>(
-    key: string,
-    value: Input,
-    options: PutOptions & WithPrevious,
-  ): Promise<Unfaked<PutResult<Value>, Erased>>
+  put(key: string, value: Input, options: PutOptions & WithPrevious): Promise<PutResult<Value>>
   /** Returns the new revision. */
-  put<_Erased>(key: string, value: Input, options?: PutOptions): Promise<number>
+  put(key: string, value: Input, options?: PutOptions): Promise<number>
   put(key: string, value: Input, options: PutOptions = {}): Promise<number | PutResult<Value>> {
     return this.#context.run(() => putKey(this.#context, key, value, options))
   }
 
   /** Returns whether the key existed, and the deleted entry. */
-  delete<Erased>(
-    key: string,
-    options: WriteOptions & WithPrevious,
-  ): Promise<Unfaked<DeleteResult<Value>, Erased>>
+  delete(key: string, options: WriteOptions & WithPrevious): Promise<DeleteResult<Value>>
   /** Returns whether the key existed. */
-  delete<_Erased>(key: string, options?: WriteOptions): Promise<boolean>
+  delete(key: string, options?: WriteOptions): Promise<boolean>
   delete(key: string, options: WriteOptions = {}): Promise<boolean | DeleteResult<Value>> {
     return this.#context.run(() => deleteKey(this.#context, key, options))
   }

@@ -27,5 +27,5 @@ test('it lists inherited members, and uses the exported names of types', () => {
 test('it shows signatures without compatibility helpers', () => {
   expect(section('Client')).toContain('WithPrevious): Promise<PutResult<Value>>`')
   expect(section('LoggerOption')).toContain('Logger | ConsoleLike | PinoLike')
-  expect(page).not.toMatch(/Unfaked|Erased|PinoOverloads|<_/)
+  expect(page).not.toMatch(/PinoOverloads|<_/)
 })

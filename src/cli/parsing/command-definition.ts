@@ -12,10 +12,6 @@ export interface CommandDefinition {
   readonly operands?: readonly Operand[]
   readonly flags?: readonly Option[]
   readonly commands?: readonly CommandDefinition[]
-  /** Flags of the group's other commands that get a warning instead of an error, for old scripts. */
-  readonly ignoredFlags?: readonly string[]
-  /** Whether surplus empty operands, which unset shell variables leave, get only a warning. */
-  readonly ignoresEmptyOperands?: boolean
 }
 
 /** A parsed command, such as `topic create orders --partitions 3`. */
@@ -25,8 +21,6 @@ export interface ParsedCommand<Flags, Name extends string = string> {
   readonly name: Name
   readonly operands: readonly string[]
   readonly flags: Flags
-  /** One for each argument that is ignored. */
-  readonly warnings: readonly string[]
 }
 
 /** The parsed form of a definition, or of each command in a group. */

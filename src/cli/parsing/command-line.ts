@@ -256,17 +256,12 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
   if (path[0] === 'run' && operands.length >= words.length - beforeTerminator(words).length) {
     throw fail(`put -- before ${quote(operands[0] ?? '')}`)
   }
-  const warnings: string[] = []
-  const ignore = (argument: string) => warnings.push(`warning: ${name} ignores ${argument}`)
-  for (const stray of expected.at(-1)?.variadic ? [] : operands.slice(expected.length)) {
-    if (stray === '' && definition?.ignoresEmptyOperands) ignore('an empty argument')
-    else throw fail(`unexpected argument ${excerpt(redactUrl(stray)) || '""'}`)
-  }
+  const [stray] = expected.at(-1)?.variadic ? [] : operands.slice(expected.length)
+  if (stray !== undefined) throw fail(`unexpected argument ${excerpt(redactUrl(stray)) || '""'}`)
   const parser = (path.length > 1 && command.parent) || command
   for (const given of givenFlagsOf(parser).keys()) {
     if (optionOf(command, `--${given}`) !== undefined) continue
-    if (definition?.ignoredFlags?.includes(given)) ignore(`--${given}`)
-    else throw fail(`unexpected argument --${given}; see "metastore help ${name}"`)
+    throw fail(`unexpected argument --${given}; see "metastore help ${name}"`)
   }
   if (!takesServerFlags(command)) rejectFlagsAsValues(parser, beforeTerminator(words))
   const flags = Object.fromEntries(
@@ -276,13 +271,7 @@ function readSubcommand(command: Command, words: readonly string[]): Invocation 
     ]),
   )
   // The type and these values come from the same definition.
-  return {
-    kind: 'subcommand',
-    name,
-    operands,
-    flags,
-    warnings,
-  } as ParsedCommand<unknown> as Subcommand
+  return { kind: 'subcommand', name, operands, flags } as ParsedCommand<unknown> as Subcommand
 }
 
 /** Commander would read `--prefix --overwrite` as a prefix, but the value was probably forgotten. */

@@ -80,7 +80,6 @@ const snapshot = {
       details: fileKinds,
       operands: [file],
       flags: [backupKeyFlag, resultJsonFlag],
-      ignoredFlags: ['bump-revision'],
     },
     {
       name: 'restore',

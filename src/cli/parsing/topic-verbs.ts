@@ -22,43 +22,29 @@ const topicFlags = {
 
 const commonFlags = [resultJsonFlag, ...clientFlags]
 
-/**
- * Scripts pass the same arguments to every topic command, so each one ignores its siblings' flags.
- * The exceptions are the `narrowing` ones, which would appear to limit what the command destroys.
- */
-function topicDefaults(
-  ...narrowing: ReturnType<(typeof topicFlags)[keyof typeof topicFlags]['name']>[]
-) {
-  const names = Object.values(topicFlags).map((each) => each.name())
-  return {
-    operands: [topicName],
-    flags: commonFlags,
-    ignoredFlags: names.filter((name) => !narrowing.includes(name)),
-    ignoresEmptyOperands: true,
-  }
-}
+const topicDefaults = { operands: [topicName], flags: commonFlags }
 
 export const topicCommands = [
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'create',
     summary: 'Create a topic',
     flags: [topicFlags.partitions, topicFlags.replicas, topicFlags.dryRun, ...commonFlags],
   },
-  { ...topicDefaults(), name: 'list', summary: 'List topics', operands: [] },
+  { ...topicDefaults, name: 'list', summary: 'List topics', operands: [] },
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'describe',
     summary: 'Show the leader, replicas and health of each partition',
   },
   {
-    ...topicDefaults('partition', 'partitions', 'replicas', 'from', 'cancel'),
+    ...topicDefaults,
     name: 'delete',
     summary: 'Delete a topic and all its records',
     flags: [dryRunFlag, ...commonFlags],
   },
   {
-    ...topicDefaults('partition', 'from', 'cancel'),
+    ...topicDefaults,
     name: 'alter',
     summary: "Change a topic's partition count, replica count or retention",
     details:
@@ -69,45 +55,45 @@ export const topicCommands = [
     flags: [topicFlags.partitions, topicFlags.replicas, dryRunFlag, ...commonFlags],
   },
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'append',
     summary: 'Append the given records, or one per line of standard input',
     operands: [topicName, ['[record...]', 'Records; put -- before any that start with a dash']],
     flags: [topicFlags.partition, dryRunFlag, ...commonFlags],
   },
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'read',
     summary: 'Print records, one per line',
     flags: [topicFlags.readPartition, topicFlags.from, topicFlags.follow, ...commonFlags],
   },
   {
-    ...topicDefaults('partitions', 'from'),
+    ...topicDefaults,
     name: 'reassign',
     summary: 'Move a partition to other brokers',
     operands: [topicName, ['[broker...]', 'Broker names; the first is the preferred leader']],
     flags: [topicFlags.partition, topicFlags.cancel, dryRunFlag, ...commonFlags],
   },
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'reassignments',
     summary: 'List reassignments in progress',
     operands: [['[name]', 'Topic name (default: all topics)']],
   },
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'elect',
     summary: "Elect each partition's preferred leader, if it is online",
     flags: [dryRunFlag, ...commonFlags],
   },
   {
-    ...topicDefaults(),
+    ...topicDefaults,
     name: 'consumers',
     summary: 'Show the offsets and lag of each named consumer',
   },
-  { ...topicDefaults(), name: 'quorum', summary: 'Show the offsets and lag of each replica' },
+  { ...topicDefaults, name: 'quorum', summary: 'Show the offsets and lag of each replica' },
   {
-    ...topicDefaults('replicas', 'from', 'cancel'),
+    ...topicDefaults,
     name: 'accept-loss',
     summary: 'Restart a lost partition from the records that survive',
     details:

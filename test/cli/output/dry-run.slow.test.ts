@@ -136,8 +136,3 @@ test('every other command only reads', () => {
       'topic list, topic describe, topic read, topic reassignments, topic consumers, topic quorum, completion, help, version',
   )
 })
-
-test('the warning about an ignored flag goes to standard error', async () => {
-  const err = 'metastore: warning: topic read ignores --replicas\n'
-  expect(await run('topic read t --replicas 3')).toEqual({ code: 0, out: 'first\n', err })
-})

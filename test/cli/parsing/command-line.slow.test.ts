@@ -30,7 +30,7 @@ test.each<[string, string, string[], object]>([
   ['put k -- --insecure-transport', 'put', ['k', '--insecure-transport'], {}],
 ])('parses %s', (line, name, operands, given) => {
   const { flags, ...command } = invoke({ words: line.split(' ') })
-  expect(command).toEqual({ kind: 'subcommand', name, operands, warnings: [] })
+  expect(command).toEqual({ kind: 'subcommand', name, operands })
   const present = Object.entries(flags).filter(([, value]) => value === true || value?.length > 0)
   expect(Object.fromEntries(present)).toEqual(given)
 })
