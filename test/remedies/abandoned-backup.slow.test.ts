@@ -382,7 +382,7 @@ describe('no mark is left', () => {
   })
 })
 
-test('another cluster on the old target still restores itself', async () => {
+test('another cluster on the old target restores itself once it is current', async () => {
   const { cluster } = await archived(['a'])
   const other = cluster.addIsolatedMachine('other')
   const own = [...clusterFlags('other', ['other']), ...flags]
@@ -392,6 +392,8 @@ test('another cluster on the old target still restores itself', async () => {
   await roll(cluster, moved, ['a'])
   await cluster.advance(15_000)
   expect(marksIn(cluster.bucket)).toHaveLength(1)
+  cluster.bucket.objects.delete('continuous/current')
+  await cluster.advance(7000)
   other.wipeDisk()
   other.start(own)
   await cluster.until(() => other.member !== undefined)

@@ -370,9 +370,13 @@ describe('a drill does not stop production', () => {
     for (const name of names) cluster.launch(name)
     await expectIgnored(cluster)
     const remedy = remedyIn(await remediesOf(cluster, 'a'), 'delete-rehearsal-marks')
+    const reclaim = remedyIn(await remediesOf(cluster, 'a'), 'reclaim-rehearsed-backup')
     for (const key of [remedy.values.mark, remedy.values.claim])
       expect(cluster.bucket.objects.delete(key)).toBe(true)
     await cluster.advance(30_000)
+    expect((await findingsOf(cluster, 'a')).map(({ id }) => id)).toContain('backup-not-current')
+    cluster.bucket.objects.delete(reclaim.values.file)
+    await cluster.advance(60_000)
     await expectRecovered(cluster, 'old')
   })
 

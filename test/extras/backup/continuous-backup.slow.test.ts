@@ -334,6 +334,7 @@ test('a forced or re-bootstrapped cluster starts its own timeline', async () => 
   expect(await bases()).toEqual([[1], [1]])
   const catalogue = await readCatalogue(readerOf(cluster.bucket.objects))
   expect(latestTimelines(catalogue)).toMatchObject([
+    { id: catalogue.current.timeline },
     { lineage: { parent: catalogue.timelines[0].id } },
   ])
   for (const name of ['a', 'b', 'c']) {

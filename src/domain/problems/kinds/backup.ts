@@ -60,6 +60,7 @@ export const backupKinds = {
         mark: 'continuous/CLUSTER-recovered',
         claim: 'continuous/recovery',
       }),
+      advise('reclaim-rehearsed-backup', { file: 'continuous/current' }),
       advise('give-up-one-cluster'),
     ].join(' '),
   },
