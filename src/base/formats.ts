@@ -36,7 +36,7 @@ const storedFormats = {
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A key under `__metastore/lineages/`. Earlier releases ignore it, and its absence needs no migration. */
   partitionLineage: { name: 'partition lineage', introducedIn: { 1: '0.9.0' } },
-  /** A member row. It stays at 1 without early compaction, and 0.5.0 reads 2 as 1. */
+  /** A member row. It stays at 1 without early compaction. */
   bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
   /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */
   removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
@@ -46,7 +46,7 @@ const storedFormats = {
   snapshotMetadata: { name: 'snapshot metadata', introducedIn: { 1: first } },
   /** The topic records beside a backup. It is not in a data directory. */
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
-  /** A bucket in a backup. etcd and releases before 0.3.0 ignore it. */
+  /** A bucket in a backup. etcd ignores it. */
   backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0', 2: '0.4.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },

@@ -33,8 +33,7 @@ class Member {
       memberId: 1n,
       voters: () => [1n],
     })
-    const supports = (version: string) => this.isUpgraded || version === '0.3.0'
-    const versions = { isRequired: () => false, allSupport: supports } as never
+    const versions = { isRequired: () => false } as never
     this.stamps = new Stamps({
       time,
       versions,
@@ -57,6 +56,11 @@ class Member {
     for (let left = count; left > 0; left--) {
       const command = Command.create({ put: PutRequest.create({ key: bytes('a') }) })
       this.stamps.add(command, anonymous)
+      if (!this.isUpgraded && command.stamp) {
+        // What 0.3.0 has left in its log.
+        command.stamp.glitch = undefined
+        command.header = undefined
+      }
       await this.state.apply(this.state.appliedIndex + 1, 1, command)
       this.state.commit()
       this.written.push(this.trueMs)
@@ -121,15 +125,6 @@ describe.each([minuteMs, yearMs, -minuteMs, -yearMs])('a clock that is off by %i
       expect(member.outcomes()).toMatch(isLong ? /^\.{4}\?+\.{50}$/ : /^\.*\?+\.{20,}$/)
     },
   )
-
-  test('changes no format while a member is older, and recovers after the upgrade', async () => {
-    const member = await afterGlitch(errorMs, 1, false, false)
-    expect(member.outcomes()).toMatch(/^\.{4}\?+\.*$/)
-    expect(member.state.requiredVersion).toBe('0.3.0')
-    member.isUpgraded = true
-    await member.write(3)
-    expect(member.outcomes()).toMatch(/^\.{4}\?+\.{3,}$/)
-  })
 })
 
 test('times that an earlier release froze are rejected, and the next write ends the freeze', async () => {

@@ -15,7 +15,7 @@ type LogPosition = Pick<Position, 'index' | 'term'>
 /** One history, up to one position. Revisions alone prove nothing, because users and leases take none. */
 export interface Extent {
   readonly clusterId: bigint
-  /** The fork with which the history began. Empty if it began with a bootstrap, and undefined if a release before 0.9.0 has described it. */
+  /** The fork with which the history began. Empty if it began with a bootstrap, and undefined if that is not recorded. */
   readonly forkId?: string | undefined
   /** Timelines that it began with or descends from. Empty if they are unknown. */
   readonly origins: readonly string[]

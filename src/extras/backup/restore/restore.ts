@@ -233,7 +233,7 @@ interface RestoreSource extends Partial<Pick<Resumption, 'holds' | 'untilMs'>> {
   readonly spill?: Spill | undefined
   readonly topics: SavedTopics
   readonly records: FoundRecords | undefined
-  /** The highest revision that clients may have seen, given the new cluster's ID. */
+  /** The highest revision that clients may have seen. */
   readonly usedRevision?: number | undefined
   /** Runs once all contents are read. */
   readonly verify?: () => Promise<void>
