@@ -71,6 +71,7 @@ export interface RolloutRecord {
   readonly candidate?: Candidate | undefined
 }
 
+/** A stored record may list the attempts that were ready separately. */
 interface StoredJson extends RolloutRecord {
   readonly candidate?: Candidate & { readonly readyAttempts?: readonly Attempt[] }
 }
@@ -116,15 +117,7 @@ export function isFirstFailureLate(record: RolloutRecord): boolean {
 
 /** Equal records have equal text. */
 export function encodeRecord(record: RolloutRecord): string {
-  const { candidate, ...rest } = normalized(record)
-  // The format lists these separately, because their keys are not among the turns.
-  const ready = candidate?.attempts.filter(wasReady) ?? []
-  const stored = candidate && {
-    ...candidate,
-    attempts: candidate.attempts.filter((each) => !wasReady(each)),
-    readyAttempts: ready.length > 0 ? ready : undefined,
-  }
-  return JSON.stringify({ format: currentFormat('rolloutRecord'), ...rest, candidate: stored })
+  return JSON.stringify({ format: currentFormat('rolloutRecord'), ...normalized(record) })
 }
 
 /**

@@ -72,13 +72,13 @@ describe('a good change', () => {
     }),
   )
 
-  test('keeps its open attempts where 0.9.0 neither waits for them nor counts them', () =>
+  test('keeps its attempts open for a minute, but holds no turn', () =>
     play(4, ['ready'], async (t) => {
       await t.set('good-9')
       await t.pass(10)
-      const { attempts, readyAttempts } = (await t.record()).candidate
+      const { attempts } = (await t.record()).candidate
       const turns = await t.call('range', prefixRange(`${folder}turns/`))
-      expect([attempts.length, turns.count, readyAttempts.length]).toEqual([0, 0, 2])
+      expect([attempts.length, turns.count]).toEqual([2, 0])
       await t.pass(60)
       expect((await t.call('range', prefixRange(folder))).count).toBe(1)
     }))

@@ -168,7 +168,7 @@ describe('a good change', () => {
     expect(t.serving()).toEqual(all(4, old))
   }
 
-  test('arrives after a retry, which also removes the verdict for 0.8.0', () =>
+  test('arrives after a retry, which also removes the verdict key', () =>
     play(4, ['ready'], async (t) => {
       await killFirst(t)
       const veto = { format: 1, change: await t.changeId(), width: 0 }
@@ -301,7 +301,7 @@ test('a crash proves nothing, even without other values to return to', () =>
     expect((await t.record()).good).toBeUndefined()
   }))
 
-describe('beside 0.8.0', () => {
+describe('another instance', () => {
   test('its rejection halts the turns until a retry', () =>
     play(2, ['ready'], async (t) => {
       const { id } = await t.call('leaseGrant', { ttl: 3600 })
