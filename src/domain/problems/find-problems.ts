@@ -1,6 +1,7 @@
 // The one judgement of a cluster's health. The client makes it for `status`, so that it works against
 // etcd, and a member makes it for the web UI and its metrics.
 
+import { isOlder, oldestPeerVersion } from '../../base/version.js'
 import { availabilityProblems, quorumProblems, replicationProblems } from './availability.js'
 import { backupProblems } from './backups.js'
 import { certificateProblems } from './certificates.js'
@@ -10,6 +11,7 @@ import { withOneRecoveryStep } from './recovery-under-way.js'
 import { disagreements } from './rotation.js'
 
 const quotaWarningShare = 0.8
+const tooOldRemedy = `A release before ${oldestPeerVersion} cannot share a cluster with one after it. Run ${oldestPeerVersion} on every member first, beginning with those on a later release, or stop all members and upgrade them together.`
 
 /** Returns critical problems first. */
 export function findProblems(
@@ -88,5 +90,7 @@ function releaseProblems(observations: readonly Observation[]): Problem[] {
   const known = observations.filter(({ details }) => details?.version)
   if (new Set(known.map(({ details }) => details?.version)).size < 2) return []
   const releases = known.map((each) => `${nameOf(each)} runs ${each.details?.version}`)
-  return [problem('mixed-releases', releases.join(', '))]
+  const mixed = problem('mixed-releases', releases.join(', '))
+  const isTooOld = known.some(({ details }) => isOlder(details?.version ?? '', oldestPeerVersion))
+  return [isTooOld ? { ...mixed, remedy: tooOldRemedy } : mixed]
 }

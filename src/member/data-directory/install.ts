@@ -59,7 +59,10 @@ export async function checkInstall(
   await checkVersions(location)
   const found = await survey(location, imported !== undefined)
   if (found.identity === undefined || setsAside) return found
-  throw unusable(location, 'already contains member data')
+  throw unusable(
+    location,
+    'already contains member data; move it away, or choose another directory',
+  )
 }
 
 /**

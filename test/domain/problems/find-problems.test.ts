@@ -162,3 +162,11 @@ test("a kind's remedy includes the further step of any one member", () => {
   const extended = { ...plain, remedy: `First this.\n${plain.remedy}` }
   expect(byKind([plain, extended, plain]).map(({ remedy }) => remedy)).toEqual([extended.remedy])
 })
+
+test.each([
+  ['0.10.0', 'one member at a time'],
+  ['0.9.0', 'Run 0.10.0 on every member first'],
+])('the next step for a member on %s is: %s', (version, step) => {
+  const members = [observed(1, {}, { version }), observed(2, {}, { version: '0.11.0' })]
+  expect(findProblems(members, 0).at(-1)?.remedy).toContain(step)
+})

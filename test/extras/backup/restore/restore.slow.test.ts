@@ -87,6 +87,8 @@ test.each(['level', 'memory'] as const)(
     const before = await readdir(dataDirectory)
     const [code, printed] = await snapshotCommand('restore', file, ...flags)
     expect([code, printed]).toEqual([1, expect.stringContaining('already contains member data')])
+    const [, advice] = await snapshotCommand('restore', dataDirectory, ...flags)
+    expect(advice).toContain(`metastore recover --from ${dataDirectory}`)
     expect(await readdir(dataDirectory)).toEqual(before)
   },
 )
