@@ -136,6 +136,12 @@ test.each(tooOld)(
 
     for (const spec of cluster.running) await cluster.stop(spec)
     await cluster.start(currentBuild(), a, b, c)
+    await waitFor('the learner is promoted', () =>
+      cluster.withClient(a, writtenKeys).then(
+        () => true,
+        () => false,
+      ),
+    )
     await expectNothingLost(cluster, [], history)
   },
 )
