@@ -337,6 +337,10 @@ test('a forced or re-bootstrapped cluster starts its own timeline', async () => 
     { id: catalogue.current.timeline },
     { lineage: { parent: catalogue.timelines[0].id } },
   ])
+  await cluster.start('a')
+  await cluster.advance(7000)
+  cluster.bucket.objects.delete('continuous/current')
+  await cluster.advance(7000)
   for (const name of ['a', 'b', 'c']) {
     cluster.wipeDisk(name)
     cluster.launch(name)

@@ -133,4 +133,9 @@ export const regressions = [
     seed: 47000152,
     steps: '1 backup users: kill a, boot-copy a, mount-late 7',
   },
+  {
+    fault: "the status passes before a seed's timeline is current",
+    seed: 77000194,
+    steps: '1 backup auto wal: kill a, recover a backup, lose-all',
+  },
 ]

@@ -89,7 +89,9 @@ export class BackupMonitor {
     this.#options = options
     this.#wasEmpty = startsEmpty(start.kind) || revision <= 1
     this.#isFresh =
-      store.wasForced || revision <= Math.max(1, peers.directory.standing.restoredRevision)
+      store.wasForced ||
+      options.data.confirmSeed !== undefined ||
+      revision <= Math.max(1, peers.directory.standing.restoredRevision)
     this.#view = { members: options.log.membership.members, peak: { bytes: 0, index: 0 } }
   }
 
