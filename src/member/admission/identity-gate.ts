@@ -119,9 +119,11 @@ export class IdentityGate implements Gate {
         'this member has run before; remove --confirm-first-start, which would be unsafe after a lost volume',
       )
     }
+    // A forced start has removed the other initial members, so they will never admit this one.
+    const initialIds = store.isForcedStart ? [this.#options.memberId] : this.#options.initialIds
     const alone = directory.isAdmitted
       ? undefined
-      : admit(directory.standing, this.#options, new Map())
+      : admit(directory.standing, { ...this.#options, initialIds }, new Map())
     if (alone !== undefined) directory.assume(alone)
     this.#store = store
     this.#introduceToAll()

@@ -7,7 +7,13 @@ import { type Identities, isAdmitted, type Standing, upgradedBit } from './ident
 
 export type IdentityStore = Pick<
   ReplicatedStore,
-  'recorded' | 'getRaftStatus' | 'hash' | 'members' | 'hasParticipated' | 'wasRemoved'
+  | 'recorded'
+  | 'getRaftStatus'
+  | 'hash'
+  | 'members'
+  | 'hasParticipated'
+  | 'wasRemoved'
+  | 'isForcedStart'
 >
 
 export interface OwnDirectoryOptions {

@@ -138,4 +138,9 @@ export const regressions = [
     seed: 77000194,
     steps: '1 backup auto wal: kill a, recover a backup, lose-all',
   },
+  {
+    fault: 'a seed that was restored, but never admitted, lets no member join',
+    seed: 77000257,
+    steps: '1 backup auto: grow, partition a, blackout, backup-lose 36, recover a any, lose-idle',
+  },
 ]
