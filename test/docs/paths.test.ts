@@ -42,8 +42,10 @@ test('a file or folder that has moved is reported', () => {
 })
 
 test('every path in a proto, a source comment or a page exists, as does every page in a message', () => {
+  // The changelog names files that a release has deleted.
+  const current = pages.filter((page) => page !== 'CHANGELOG.md')
   const texts = [
-    ...[...listFiles('proto', () => true), ...pages].map((path) => [path, read(path)]),
+    ...[...listFiles('proto', () => true), ...current].map((path) => [path, read(path)]),
     ...sourceTexts.map(({ path, comments, literals }) => [
       path,
       [...comments, ...literals.filter((text) => text.includes('docs/'))].join('\n'),
