@@ -337,13 +337,10 @@ test('a record of version 1, and a lineage of version 2, are read', async () => 
   })
 })
 
-test.each([
-  [undefined, 1],
-  [5, 2],
-])('a lineage with start time %s has version %i', async (startMs, version) => {
+test.each([undefined, 5])('a lineage with start time %s has version 2', async (startMs) => {
   const archive = new Archive()
   await writeLineage(archive, 'key', { parent: id('1'), supersedes: [], startMs })
-  expect((await archive.get('key')).readUInt32LE(8)).toBe(version)
+  expect((await archive.get('key')).readUInt32LE(8)).toBe(2)
 })
 
 test('the members of many timelines are read eight at a time', async () => {

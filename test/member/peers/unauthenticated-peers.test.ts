@@ -4,7 +4,8 @@ import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import { ClusterDescriber } from '../../../src/consensus/peers/index.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { hasOpenPeerPort } from '../../../src/member/peers/peer-connections.js'
-import { AuthUserAddRequest, ForwardedRequest } from '../../../src/wire/index.js'
+import { processGroupId } from '../../../src/member/peers/peer-host.js'
+import { AuthUserAddRequest, ForwardedRequest, ProcessRequest } from '../../../src/wire/index.js'
 import { never, TestPeer } from '../../consensus/peers/test-peer.js'
 import { type ClusterOptions, idOf, type Store, StoreCluster } from '../../store/store-cluster.js'
 import { serveMember } from '../../support/served-member.js'
@@ -79,11 +80,14 @@ test('a plaintext peer port logs a warning, and rejects replacements at a new UR
   const memberId = members[0]?.memberId ?? 0n
   const peers = new Map([[memberId, [url]]])
   await using unknown = await TestPeer.start({ id: 9n, clusterId, peers, ownUrls: [ownUrl] })
-  const transport = unknown.network.transport(clusterId)
-  const request = ForwardedRequest.encode(ForwardedRequest.create({ leaseLeases: {} }))
-  await expect(transport.sendRequest(memberId, request, never)).rejects.toMatchObject({
-    code: 'no-leader',
-  })
+  const requests = [
+    [clusterId, ForwardedRequest.encode(ForwardedRequest.create({ leaseLeases: {} }))],
+    [processGroupId, ProcessRequest.encode(ProcessRequest.create({ wallClock: {} }))],
+  ] as const
+  for (const [groupId, request] of requests) {
+    const response = unknown.network.transport(groupId).sendRequest(memberId, request, never)
+    await expect(response).rejects.toMatchObject({ code: 'no-leader' })
+  }
   expect(served.lines.map(({ message }) => message)).toContain(
     'rejected a request from an unknown peer',
   )
