@@ -1,4 +1,4 @@
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { names, patience } from '../bystanders/operator.js'
@@ -53,6 +53,8 @@ test.for(['recover', '--force-new-cluster'])(
     // The flag does not record where the histories parted, so these members may have more.
     const flags = command === 'recover' ? [] : ['--from=cluster']
     for (const name of lost) await incident.recover(name, ...flags)
+    // Nor does it take over the backup, so this follows the remedy of `backup-not-current`.
+    if (command !== 'recover') rmSync(`${operator.folders.backupUrl}/continuous/current`)
     await incident.expectRecovered()
   },
 )
