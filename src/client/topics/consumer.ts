@@ -102,12 +102,14 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   }
 
   /**
-   * Starts reading, and resolves once the starting offsets are fixed, except those of offline
-   * partitions. The loop also does this.
+   * Starts reading, and resolves once the starting offsets are fixed. With `start: 'latest'`,
+   * that waits for offline partitions, while a loop already gets the records of the others.
    */
   ready(): Promise<void> {
-    this.#starting ??= this.#start()
-    return this.#context.connection.processRef.during(this.#starting)
+    const fixing = this.#started().then(async () => {
+      await Promise.all(this.#lateStarts.values())
+    })
+    return this.#context.connection.processRef.during(fixing)
   }
 
   next(): Promise<IteratorResult<TopicRecord<Value>, undefined>> {
@@ -176,7 +178,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   async *#iterate(): AsyncGenerator<TopicRecord<Value>, undefined> {
     let hasFailed = false
     try {
-      await this.ready()
+      await this.#started()
       for (let taken = await this.#take(); taken !== undefined; taken = await this.#take()) {
         const { batch, signal } = taken
         const { partition, records, epochs } = batch
@@ -214,6 +216,11 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       })
     }
     return undefined
+  }
+
+  #started(): Promise<void> {
+    this.#starting ??= this.#start()
+    return this.#starting
   }
 
   async #start(): Promise<void> {
@@ -318,12 +325,6 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       const others = partitions.filter((each) => !offsets.has(each))
       const { known, late } = await latestOffsets(reader, clock, others, signal)
       this.#lateStarts = late
-      if (late.size > 0) {
-        warn(
-          `topic ${excerpt(this.#topic)} has offline partitions (${excerpt([...late.keys()].join(', '))}): ` +
-            'the consumer starts each at its end once it is back, and may miss records that are appended before then',
-        )
-      }
       return new Map([...offsets, ...known])
     }
     for (let added = stored?.partitionCount ?? count; added < count; added++) {

@@ -341,38 +341,44 @@ test.each([
 
 describe('a consumer that starts at latest', () => {
   async function start(offlineMs: number) {
-    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    onTestFinished(() => warning.mockRestore())
     const topic = new FakeTopic(['old'], ['old'])
     topic.offline.add(1)
     const consumer = topic.client.topics.consumer('t', { name: 'c', start: 'latest' })
     onTestFinished(() => consumer.close())
-    const ready = vi.fn()
-    void consumer.ready().then(ready)
+    const [ready, failed] = [vi.fn(), vi.fn()]
+    void consumer.ready().then(ready, failed)
     await topic.run(offlineMs)
-    return { topic, consumer, ready, warning }
+    return { topic, consumer, ready, failed }
   }
 
   test('reads the other partitions while one is offline, and that one from its end', async () => {
-    const { topic, consumer, warning } = await start(5500)
-    expect(warning.mock.calls).toEqual([[expect.stringContaining('(1)'), 'MetastoreWarning']])
-    const taking = take(consumer, 2)
+    const { topic, consumer, ready } = await start(5500)
     topic.logs[0].push(Buffer.from('first'))
-    await topic.run(500)
+    const [first] = await Promise.all([consumer.next(), topic.run(500)])
+    expect([first.value.value, ready.mock.calls]).toEqual(['first', []])
+    const taking = take(consumer, 1)
     topic.offline.clear()
     await topic.run(1500)
+    expect(ready).toHaveBeenCalledOnce()
     expect(JSON.parse(topic.stored.value).offsets).toEqual({ 0: 2, 1: 1 })
     topic.logs[1].push(Buffer.from('second'))
     await topic.run(500)
-    expect(await taking).toMatchObject([{ value: 'first' }, { value: 'second' }])
+    expect(await taking).toMatchObject([{ value: 'second' }])
+  })
+
+  test('stops waiting for an offline partition when it is closed', async () => {
+    const { topic, consumer, ready, failed } = await start(5500)
+    await Promise.all([consumer.close(), topic.run(100)])
+    expect([ready.mock.calls.length, failed.mock.calls.length]).toEqual([0, 1])
+    expect(topic.clock.timerCount).toBe(0)
   })
 
   test('waits out an election', async () => {
-    const { topic, ready, warning } = await start(3000)
+    const { topic, ready } = await start(3000)
     expect(ready).not.toHaveBeenCalled()
     topic.offline.clear()
     await topic.run(500)
-    expect([ready.mock.calls.length, warning.mock.calls]).toEqual([1, []])
+    expect(ready).toHaveBeenCalledOnce()
   })
 })
 
