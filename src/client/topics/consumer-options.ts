@@ -14,7 +14,7 @@ export interface ConsumerOptions {
   readonly name?: string | undefined
   /**
    * With `false`, a record counts as processed only once it is passed to `commit`. Use that for
-   * batches and streams. Requires `name`. Defaults to `true`.
+   * batches and streams. Requires `name`. Defaults to `true`, until `commit` is given records.
    */
   readonly autoCommit?: boolean | undefined
   /** Where to start without stored offsets. Defaults to `earliest`. */

@@ -53,8 +53,12 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   readonly #topic: string
   readonly #options: ConsumerOptions
   readonly #stored: StoredOffsets | undefined
-  /** Undefined if commits are automatic. */
+  /** Undefined without a name. */
   readonly #deliveries: Deliveries | undefined
+  #isAutomatic: boolean
+  #hasCommittedRecords = false
+  /** Set by an exception or a `break`, which an iterator cannot tell apart. */
+  #isInterrupted = false
   readonly #stop = new CancelSource()
   readonly #records = this.#iterate()
   /** At most one per poll, since a poll waits until its batch is taken. */
@@ -77,7 +81,6 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   /** Shared by concurrent commits, so that one outage causes one warning. */
   #outage: OutageWarning | undefined
   #isDirty = false
-  #hasWarnedOfAutoCommit = false
   #timer: Timer | undefined
   #failure: unknown
   #wake: () => void = () => {}
@@ -96,7 +99,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const moveBack = this.#moveBack.bind(this)
     this.#stored =
       name === undefined ? undefined : new StoredOffsets(context, topic, name, moveBack)
-    this.#deliveries = options.autoCommit === false ? new Deliveries() : undefined
+    this.#deliveries = name === undefined ? undefined : new Deliveries()
+    this.#isAutomatic = options.autoCommit !== false
     signal?.addEventListener('abort', this.#end)
     if (signal?.aborted) this.#end()
   }
@@ -118,22 +122,26 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   /**
    * Commits each record's partition up to and including that record, which must be an object that
-   * this consumer yielded. Never moves an offset back, and also works once the consumer is closed.
-   * Use it with `autoCommit: false`.
+   * this consumer yielded. Also works once the consumer is closed. The first call turns automatic
+   * commits off, and undoes those made since the start or the last `commit()`.
    */
   commit(records: TopicRecord<Value> | readonly TopicRecord<Value>[]): Promise<void>
   /**
-   * Stores the offsets now, counting every record yielded so far as processed. Waits out an outage,
-   * unless the consumer is closed, and warns if that outlasts the client's `timeoutMs`.
+   * Stores the offsets now, counting every record yielded so far as processed. Once an exception or
+   * a `break` has left the loop, it leaves out the last record, and adds none if the program has
+   * passed records to `commit`. Waits out an outage, unless the consumer is closed, and warns if
+   * that outlasts the client's `timeoutMs`.
    */
   commit(): Promise<void>
   commit(...given: unknown[]): Promise<void> {
     return this.#context.run(async () => {
-      if (this.#stored === undefined)
+      if (this.#deliveries === undefined)
         throw new TypeError('commit() requires a consumer with a name')
-      const records = given.length === 0 ? undefined : [given[0]].flat()
-      if (this.#deliveries === undefined) this.#commitCurrent(records ?? [])
-      else this.#commitDelivered(this.#deliveries, records)
+      const records = [given[0]].flat()
+      // As a callback, `commit` may get any argument.
+      const isIncidental = this.#isAutomatic && records.length > 0 && !records.some(isRecord)
+      if (given.length === 0 || isIncidental) this.#commitYielded()
+      else this.#commitRecords(this.#deliveries, records)
       const { connection } = this.#context
       this.#outage ??= new OutageWarning(
         connection,
@@ -158,11 +166,14 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   /** Stops reading and stores the offsets of the processed records. Idempotent. */
   async close(): Promise<void> {
-    await this.return()
+    this.#end()
+    await this.#records.return(undefined)
   }
 
-  /** See {@link close}. */
+  /** Called by a loop that exits early. Closes the consumer, and leaves the current record unprocessed. */
   return(): Promise<IteratorResult<TopicRecord<Value>, undefined>> {
+    this.#isInterrupted = true
+    this.#current = undefined
     this.#end()
     return this.#records.return(undefined)
   }
@@ -206,7 +217,9 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     } catch (error) {
       hasFailed = true
       const isCanceled = this.#stop.aborted && this.#failure === undefined
-      if (!isCanceled && !isShutdown(error)) throw error
+      if (isCanceled || isShutdown(error)) return undefined
+      this.#isInterrupted = true
+      throw error
     } finally {
       this.#end()
       this.#timer?.cancel()
@@ -402,8 +415,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       this.#deliveries?.rewind(partition, position)
       // Before the program is told, so that its next start continues here even if it throws.
       const committed = this.#processed.get(partition)?.offset ?? 0
-      if (gap && (this.#deliveries === undefined || to < committed))
-        this.#advance(partition, position)
+      if (gap && (this.#isAutomatic || to < committed)) this.#advance(partition, position)
     }
     const { onGap } = this.#options
     if (onGap !== undefined) onGap({ partition, from, to })
@@ -451,27 +463,24 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     }
   }
 
-  /** Ignores anything but records, since `commit` may be a callback that gets any argument. */
-  #commitCurrent(given: readonly unknown[]): void {
-    const yielded = given.filter(isRecord)
-    const records = yielded.filter(({ partition }) => !this.#movedBackFrom.has(partition))
-    const isLatest = ({ partition, offset }: RecordPosition): boolean =>
-      this.#current === undefined
-        ? offset + 1 === this.#processed.get(partition)?.offset
-        : partition === this.#current.partition && offset + 1 === this.#current.next.offset
-    if (!records.every(isLatest) && !this.#hasWarnedOfAutoCommit) {
-      this.#hasWarnedOfAutoCommit = true
-      warn(
-        `the consumer of topic ${excerpt(this.#topic)} commits each record when the next one is requested, ` +
-          'so a failure can skip records that were not passed to commit(): set autoCommit: false',
-      )
-    }
-    if (yielded.length === 0 || records.some(isLatest)) this.#finishCurrent()
+  #commitYielded(): void {
+    // The program would have passed the rest of its records if it had finished them.
+    if (this.#isInterrupted && this.#hasCommittedRecords) return
+    this.#finishCurrent()
+    if (this.#isAutomatic) this.#deliveries?.assumedFrom.clear()
+    else this.#commitPositions(this.#deliveries?.nextPositions ?? [])
   }
 
-  #commitDelivered(deliveries: Deliveries, records: readonly unknown[] | undefined): void {
-    this.#finishCurrent()
-    const positions = records ? deliveries.positionsAfter(records) : deliveries.nextPositions
+  /** A program that names its finished records may read ahead, so automatic commits are undone. */
+  #commitRecords(deliveries: Deliveries, records: readonly unknown[]): void {
+    this.#isAutomatic = false
+    for (const [partition, from] of deliveries.assumedFrom) this.#advance(partition, from)
+    deliveries.assumedFrom.clear()
+    this.#commitPositions(deliveries.positionsAfter(records))
+    this.#hasCommittedRecords = true
+  }
+
+  #commitPositions(positions: Iterable<[partition: number, next: Position]>): void {
     for (const [partition, next] of positions) {
       if (next.offset > (this.#processed.get(partition)?.offset ?? 0))
         this.#advance(partition, next)
@@ -486,8 +495,13 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   /** Notes that the loop has moved on to `position`. */
   #pass(partition: number, position: Position): void {
-    if (this.#deliveries === undefined) this.#advance(partition, position)
-    else this.#deliveries.nextPositions.set(partition, position)
+    if (this.#deliveries === undefined) return
+    const { nextPositions, assumedFrom } = this.#deliveries
+    nextPositions.set(partition, position)
+    if (!this.#isAutomatic) return
+    if (!assumedFrom.has(partition))
+      assumedFrom.set(partition, this.#processed.get(partition) ?? position)
+    this.#advance(partition, position)
   }
 
   #advance(partition: number, position: Position): void {

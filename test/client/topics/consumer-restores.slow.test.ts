@@ -234,6 +234,21 @@ test('a batch that is finished after a restore commits only the records that sur
   expect(topic.offsets).toEqual({ 0: 3 })
 })
 
+test.each([
+  ['below', 1, 1],
+  ['above', 4, 2],
+])('undoing automatic commits respects a restore to %s their start', async (_name, end, offset) => {
+  const topic = new RestoredTopic('abcde')
+  const handle = (consumer, { value }) => value === 'b' && consumer.commit()
+  const { consumer } = await topic.consume({ name: 'c', onGap: topic.onGap }, handle)
+  topic.restore(end)
+  topic.append('XYZ')
+  await topic.settle()
+  await consumer.commit([])
+  await topic.settle()
+  expect([topic.seen, topic.offsets]).toEqual([`abcde(5>${end})XYZ`, { 0: offset }])
+})
+
 test('the record in progress is not committed once the stored offset has moved back', async () => {
   const topic = new RestoredTopic('abcde')
   await using consumer = topic.client.topics.consumer('t', { name: 'c', onGap: topic.onGap })

@@ -1,7 +1,7 @@
 import { Readable, Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { callbackify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { read } from '../../docs/pages.js'
 import { waitFor } from '../../support/wait-for.js'
 import { ServedClient, take } from '../client-fixture.js'
@@ -27,9 +27,10 @@ const stored = async (name: string, topic = 't') =>
   (await served.client.json().get(`__consumers/${topic}/${name}`))?.offsets
 const valuesOf = (records) => new Set(records.map(({ value }) => value))
 
-describe('without automatic commits', () => {
+describe.each([undefined, false])('with autoCommit: %s', (autoCommit) => {
   test('a batch writer resumes at the batch that failed, in every partition', async () => {
-    const consumer = manual('batch')
+    const name = `batch-${autoCommit}`
+    const consumer = open({ name, autoCommit })
     const [batch, written] = [[], []]
     const run = async () => {
       for await (const record of consumer) {
@@ -41,12 +42,13 @@ describe('without automatic commits', () => {
       }
     }
     await expect(run()).rejects.toThrow('database is down')
-    expect(Object.values(await stored('batch')).sort()).toEqual([2, 6])
-    expect(valuesOf([...written, ...(await take(manual('batch'), 4))]).size).toBe(12)
+    expect(Object.values(await stored(name)).sort()).toEqual([2, 6])
+    expect(valuesOf([...written, ...(await take(manual(name), 4))]).size).toBe(12)
   })
 
   test('a pipeline that fails commits none of the records that it has buffered', async () => {
-    const consumer = manual('stream', { partitions: [0] })
+    const name = `stream-${autoCommit}`
+    const consumer = open({ name, autoCommit, partitions: [0] })
     const writev = callbackify(async (chunks) => {
       const batch = chunks.map(({ chunk }) => chunk)
       if (batch[0].offset > 0) throw new Error('database is down')
@@ -56,9 +58,11 @@ describe('without automatic commits', () => {
     const writer = new Writable({ objectMode: true, writev })
     await expect(pipeline(Readable.from(consumer), writer)).rejects.toThrow('database is down')
     expect((await consumer.next()).done).toBe(true)
-    expect(await stored('stream')).toEqual({ 0: 1 })
+    expect(await stored(name)).toEqual({ 0: 1 })
   })
+})
 
+describe('without automatic commits', () => {
   test('commits work after the loop, in any order, until the name is taken over', async () => {
     const consumer = manual('late')
     const records = (await take(consumer, 12)).filter(({ partition }) => partition === 1)
@@ -73,8 +77,8 @@ describe('without automatic commits', () => {
   })
 
   test("only the consumer's own records can be committed, or all without an argument", async () => {
-    const consumer = manual('strict', { partitions: [0] })
-    const [own] = await take(consumer, 3)
+    await using consumer = manual('strict', { partitions: [0] })
+    const [{ value: own }] = await Promise.all([consumer.next(), consumer.next(), consumer.next()])
     const [foreign] = await take(open({}, 'other'), 1)
     for (const given of [foreign, [own, foreign], { ...own }, undefined, null, 2]) {
       await expect(consumer.commit(given)).rejects.toThrow('records that this consumer yielded')
@@ -87,36 +91,61 @@ describe('without automatic commits', () => {
 })
 
 describe('with automatic commits', () => {
-  test('commit works as a callback, and warns only about an earlier record', async () => {
-    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-    onTestFinished(() => warning.mockRestore())
+  test('commit works as a callback', async () => {
     await using consumer = open({ name: 'auto', partitions: [0] })
     for (const result of [undefined, 'SIGTERM', [null], { partition: 9, offset: 99 }]) {
       const { value } = await consumer.next()
       await Promise.resolve(result).then(consumer.commit.bind(consumer))
       expect(await stored('auto')).toEqual({ 0: value.offset + 1 })
     }
-    const { value: record } = await consumer.next()
-    await consumer.commit(record)
-    expect(await stored('auto')).toEqual({ 0: 5 })
-    await consumer.commit(record)
-    expect(warning).not.toHaveBeenCalled()
-    await consumer.next()
-    await consumer.commit(record)
-    await consumer.commit(record)
-    expect(await stored('auto')).toEqual({ 0: 5 })
-    expect(warning.mock.calls).toEqual([
-      [expect.stringContaining('autoCommit: false'), 'MetastoreWarning'],
-    ])
   })
 
-  test('a commit in finally includes the record that threw', async () => {
-    const consumer = open({ name: 'finally', partitions: [0] })
+  test.each([
+    ['without', 0],
+    ['after', 1],
+  ])('passing records %s a bare commit undoes the unconfirmed commits', async (name, confirmed) => {
+    await using consumer = open({ name, partitions: [0] })
+    const { value: first } = await consumer.next()
+    if (confirmed > 0) await consumer.commit()
+    await consumer.next()
+    await consumer.next()
+    await waitFor('the automatic commit', async () => (await stored(name))[0] === 2)
+    await consumer.commit([])
+    expect(await stored(name)).toEqual({ 0: confirmed })
+    await consumer.commit(first)
+    await take(consumer, 2)
+    expect(await stored(name)).toEqual({ 0: 1 })
+  })
+})
+
+describe.each([undefined, false])('with autoCommit: %s, a commit after the loop', (autoCommit) => {
+  async function offsetAfter(title: string, handle) {
+    const name = `${title}-${autoCommit}`
+    const consumer = open({ name, autoCommit, partitions: [0] })
     const run = async () => {
-      for await (const _ of consumer) throw new Error('failed')
+      for await (const record of consumer) await handle(record, consumer)
     }
-    await expect(run().finally(() => consumer.commit())).rejects.toThrow('failed')
-    expect(await stored('finally')).toEqual({ 0: 1 })
+    const outcome = await run().catch(({ message }) => message)
+    await consumer.commit()
+    return [outcome, (await stored(name))[0]]
+  }
+
+  test('leaves out the record that threw', async () => {
+    const handle = ({ offset }) => offset === 2 && Promise.reject(new Error('failed'))
+    expect(await offsetAfter('threw', handle)).toEqual(['failed', 2])
+  })
+
+  test('leaves out the batch that failed', async () => {
+    const handle = (record, consumer) => {
+      if (record.offset === 4) throw new Error('failed')
+      return record.offset === 1 && consumer.commit([record])
+    }
+    expect(await offsetAfter('failed', handle)).toEqual(['failed', 2])
+  })
+
+  test('includes the record that was finished during a shutdown', async () => {
+    const handle = ({ offset }, consumer) => offset === 2 && consumer.close()
+    expect(await offsetAfter('closed', handle)).toEqual([undefined, 3])
   })
 })
 
