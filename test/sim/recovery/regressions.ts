@@ -143,4 +143,10 @@ export const regressions = [
     seed: 77000257,
     steps: '1 backup auto: grow, partition a, blackout, backup-lose 36, recover a any, lose-idle',
   },
+  {
+    fault: 'a join trusts a lineage from before a snapshot restore, and names no records',
+    seed: 77001942,
+    steps:
+      '3 auto topics: kill a, partition ac, race, replicas 5, prepare b local, snapshot, restore-file, start a, partition c, wipe ab, race, start c, race, replicas 4, old-disk b',
+  },
 ]

@@ -30,6 +30,12 @@ export function isSameHistory(a: Extent, b: Extent): boolean {
   return isRelated(a, b) && (!isKnown || a.forkId === b.forkId)
 }
 
+/** Whether only recorded forks lie between two histories. A restore that records none separates them. */
+export function sharesAncestor(a: History, b: History): boolean {
+  const lineOf = (each: History) => [each, ...(each.ancestry ?? []).map(({ parent }) => parent)]
+  return lineOf(a).some((one) => lineOf(b).some((other) => isRelated(one, other)))
+}
+
 /** @param ancestry is undefined if it is unknown */
 export function withAncestry(extent: Extent, ancestry: Ancestry | undefined): History {
   return { ...extent, ancestry, forkId: ancestry && (ancestry.at(-1)?.id ?? '') }

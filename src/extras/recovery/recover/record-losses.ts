@@ -5,11 +5,13 @@ import { namePartitions } from '../../../domain/keys/topic-names.js'
 import {
   epochsAfterHold,
   epochsOf,
+  type Lineage,
   partitionOf,
   sharedOffset,
+  showsRestore,
   topicIdOf,
 } from '../../../topics/controller/index.js'
-import { hasWritesOf } from '../ancestry/compare.js'
+import { hasWritesOf, sharesAncestor } from '../ancestry/compare.js'
 import { copiesOf } from './copies.js'
 import type { BackupFacts, LocalReplica, NamedSource, RecoveryFacts, RunningPeer } from './facts.js'
 import type { LostOffsets } from './lost-offsets.js'
@@ -33,6 +35,7 @@ export function joinOffsets(
     // A cluster that has every local write has deleted the topic since.
     if (!peer.lineages.has(groupId)) return hasWrites ? undefined : 0
     const lineage = peer.lineages.get(groupId)
+    if (peer.history && mayHideCut(lineage, peer.history, local.history)) return 0
     const theirs = [
       ...epochsOf(lineage, peer.history?.origins[0] ?? ''),
       ...epochsAfterHold(lineage, standings.get(groupId)?.lineage),
@@ -51,6 +54,13 @@ export function joinOffsets(
     const [topic, partition] = [standings.get(groupId)?.topic ?? '', partitionOf(groupId)]
     return { topic, partition, first: Math.max(kept, firstOffset), last: endOffset - 1 }
   })
+}
+
+/** `snapshot restore` without records keeps each lineage as it was, although it empties the partition. */
+function mayHideCut(lineage: Lineage | undefined, cluster: History, own: History): boolean {
+  // A member never offers its copies to a cluster with another ID.
+  if (cluster.clusterId !== own.clusterId) return true
+  return !sharesAncestor(cluster, own) && !showsRestore(lineage)
 }
 
 export function joinLosses(lost: readonly LostOffsets[]): string[] {

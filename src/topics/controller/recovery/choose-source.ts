@@ -40,6 +40,12 @@ export function epochsOfCopy(
     : epochs.slice(0, epochs.findLastIndex(isReached) + 1)
 }
 
+/** Whether a restore has recorded where it cut the partition, or has held it. */
+export function showsRestore(lineage: Lineage | undefined): boolean {
+  const { epochs = [], hold } = lineage ?? {}
+  return hold?.isRestored === true || epochs.some(({ term }) => term === leaderlessTerm)
+}
+
 /** Returns undefined for a copy of another topic, or of a history that was given up. */
 export function judgeCopy(
   copy: Pick<ReplicaCopy, 'last' | 'isIntact'>,
