@@ -57,6 +57,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
     (await import('./commands/backup/snapshot-restore.js')).restoreSnapshot,
   'snapshot list': async () => (await import('./commands/backup/snapshot-list.js')).listArchive,
   recover: async () => (await import('./commands/backup/recover-command.js')).runRecover,
+  accept: async () => (await import('./commands/backup/accept-command.js')).runAccept,
   mirror: async () => (await import('./commands/backup/mirror-command.js')).runMirror,
   'topic create': topic,
   'topic list': topic,

@@ -121,7 +121,7 @@ function wayBack(flags: Flags, { memberId, clusterId }: MemberIdentity, markers:
   )
   const mark = `continuous/${toHexId(clusterId)}-recovered`
   const clean = advise('clean-rehearsed-backup', { mark, claim: 'continuous/recovery' })
-  const reclaim = advise('reclaim-rehearsed-backup', { file: 'continuous/current' })
+  const reclaim = advise('reclaim-rehearsed-backup')
   return advise('resume-after-rehearsal', {
     markers: paths.join(' '),
     inBackup: flags.backups?.continuous ? `, ${clean}` : '',

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
-import { readCatalogue } from '../../src/archive/format/index.js'
+import { readCatalogue, readCurrent } from '../../src/archive/format/index.js'
 import { verifyArchive } from '../../src/archive/replay/index.js'
 import { recover } from '../../src/extras/recovery/recover/recover.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, readerOf } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
+import { acceptNotCurrent } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverFrom } from './recover-steps.js'
 
@@ -147,9 +148,42 @@ test.each(Object.keys(situations))('backup-not-current: keeping after %s', async
   await expectRecovered(cluster, 'own shared')
 })
 
-test('deleting continuous/current keeps a forced cluster without a restart', async () => {
-  const cluster = await notCurrent('a forced survivor that was behind')
-  cluster.bucket.objects.delete('continuous/current')
+test.each(Object.keys(situations))('backup-not-current: accepting after %s', async (situation) => {
+  const cluster = await notCurrent(situation)
+  await acceptNotCurrent(cluster, remedyIn(printed(cluster), 'keep-running-cluster'))
+  await expectRecovered(cluster, 'own shared')
+})
+
+test('accept changes nothing while the cluster is down', async () => {
+  const cluster = await notCurrent('an old disk')
+  const remedy = remedyIn(printed(cluster), 'keep-running-cluster')
+  await cluster.stop('a')
+  const current = () => readCurrent(readerOf(cluster.bucket.objects))
+  const before = await current()
+  await expect(acceptNotCurrent(cluster, remedy)).rejects.toThrow('no running cluster')
+  expect(await current()).toEqual(before)
+})
+
+test('a member that does not write the backup points to the open choice, not to damage', async () => {
+  const names = ['a', 'b', 'c']
+  const cluster = await start(names)
+  const old = names.map((name) => cluster.machine(name).disk.copy(dataDirectory))
+  await write(cluster, 'a', 'lacked')
+  for (const name of names) cluster.kill(name)
+  for (const [at, name] of names.entries())
+    cluster.machine(name).disk.restore(dataDirectory, old[at])
+  for (const name of names) cluster.launch(name)
+  await cluster.converged()
+  await write(cluster, 'a', 'own')
+  for (const name of names) {
+    await cluster.stop(name)
+    await cluster.start(name, ['--restore-if-empty'])
+  }
+  await cluster.advance(2 * settleMs)
+  remedyIn(printed(cluster), 'settle-timeline')
+  expect(printed(cluster)).not.toContain('damage')
+  await acceptNotCurrent(cluster, remedyIn(printed(cluster), 'keep-running-cluster'))
+  await cluster.advance(5 * 60_000)
   await expectRecovered(cluster, 'own shared')
 })
 
@@ -166,8 +200,7 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
   const remedy = remedyIn(printed(cluster), 'separate-backup-of-copy')
   await cluster.stop('copy')
   copy.start([...settings, ...remedy.flag('--backup-directory'), '/backups'])
-  expect(printed(cluster, ['a'])).toContain('then delete continuous/current')
-  cluster.bucket.objects.delete('continuous/current')
+  await acceptNotCurrent(cluster, remedyIn(printed(cluster, ['a']), 'keep-running-cluster'))
   await cluster.advance(2 * settleMs)
   expect([printed(cluster), await keysOf(cluster, 'copy')]).toEqual(['', 'shared test'])
   await cluster.stop('copy')

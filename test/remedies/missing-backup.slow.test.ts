@@ -3,6 +3,7 @@ import { restoreFrom, verify } from '../sim/recovery/backup-restore.js'
 import { put } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, readerOf, swapObjects } from '../sim/world/bucket.js'
+import { acceptMissing } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
@@ -16,10 +17,14 @@ async function start(names = 'a', more: string[] = []) {
   return cluster
 }
 
-async function restart(cluster: SimulatedCluster, meanwhile = () => {}, flags: string[] = []) {
+async function restart(
+  cluster: SimulatedCluster,
+  meanwhile: () => unknown = () => {},
+  flags: string[] = [],
+) {
   const names = cluster.running
   await stopAll(cluster)
-  meanwhile()
+  await meanwhile()
   for (const name of names) cluster.launch(name, flags)
 }
 
@@ -62,8 +67,9 @@ test.for(['running', 'stopped'])(
     else await restart(cluster, empty)
     expect(await countMissing(cluster)).toBe(1)
     const remedy = remedyIn(await remediesOf(cluster, 'a'), 'accept-missing-backup')
-    const accept = () => cluster.machine('a').disk.erase(`${dataDirectory}/${remedy.values.file}`)
-    if (state === 'running') accept()
+    expect(remedy.command('accept')).toBe('accept backup-missing --config-file FILE')
+    const accept = () => acceptMissing(cluster.machine('a'))
+    if (state === 'running') await accept()
     else await restart(cluster, accept)
     await cluster.advance(settleMs)
     expect(cluster.machine('a').port.services.statuses.own().problems.findings).toEqual([])

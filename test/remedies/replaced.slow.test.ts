@@ -4,6 +4,7 @@ import { engineFlags, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, reliableBucket, swapObjects } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
+import { acceptNotCurrent } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom } from './recover-steps.js'
 import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
@@ -375,7 +376,7 @@ describe('a drill does not stop production', () => {
       expect(cluster.bucket.objects.delete(key)).toBe(true)
     await cluster.advance(30_000)
     expect((await findingsOf(cluster, 'a')).map(({ id }) => id)).toContain('backup-not-current')
-    cluster.bucket.objects.delete(reclaim.values.file)
+    await acceptNotCurrent(cluster, reclaim)
     await cluster.advance(60_000)
     await expectRecovered(cluster, 'old')
   })
@@ -414,7 +415,7 @@ describe('a drill does not stop production', () => {
     await cluster.start('a')
     await expectServing(cluster, 'a', 'old')
     const last = remedyIn(values.afterwards, 'reclaim-rehearsed-backup')
-    expect(cluster.bucket.objects.delete(last.values.file)).toBe(true)
+    await acceptNotCurrent(cluster, last)
     await cluster.advance(30_000)
     await expectRecovered(cluster, 'old')
   })

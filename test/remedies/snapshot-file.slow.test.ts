@@ -1,9 +1,9 @@
-import { cpSync, readFileSync, renameSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { createCluster } from '../support/init-cluster.js'
 import { runLine } from '../support/run-command.js'
 import { waitFor } from '../support/wait-for.js'
-import { remedyIn } from './printed.js'
+import { type Remedy, remedyIn } from './printed.js'
 
 test("the manual's commands restore a snapshot file as one cluster", async () => {
   const names = ['a', 'b', 'c']
@@ -54,4 +54,29 @@ test('a member from init that is back on an old disk restores the newer backup',
   await cluster.start('a')
   await shows('get key', 'newer')
   await shows('status --check', 'no problems')
+}, 240_000)
+
+test('accept keeps a forced member from init, and then gives up its emptied backup', async () => {
+  const cluster = await createCluster(['a'], {})
+  const status = () => cluster.as('admin', 'status --check')
+  const shows = (text: string) => waitFor(text, async () => (await status()).includes(text), 60_000)
+  const follow = ({ command }: Remedy, flags = '') =>
+    runLine(`${command('accept', { FILE: cluster.path('a/metastore.yaml') })} --json${flags}`, {})
+  await cluster.start('a')
+  await cluster.as('admin', 'put key value')
+  await shows('up to date')
+  await cluster.stop('a')
+  await cluster.start('a', '--force-new-cluster')
+  await shows('would not choose')
+  const keep = remedyIn(await status(), 'keep-running-cluster')
+  expect(JSON.parse((await follow(keep, ' --dry-run')).out)).toEqual({ dryRun: true })
+  expect(JSON.parse((await follow(keep)).out)).toMatchObject({ timeline: expect.any(String) })
+  await cluster.stop('a')
+  rmSync(cluster.path('backups/continuous'), { recursive: true })
+  await cluster.start('a')
+  await shows('no longer finds')
+  const accept = remedyIn(await status(), 'accept-missing-backup')
+  for (const flags of [' --dry-run', ''])
+    expect(await follow(accept, flags)).toMatchObject({ code: 0, err: '' })
+  await shows('no problems')
 }, 240_000)

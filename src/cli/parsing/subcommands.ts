@@ -55,6 +55,18 @@ const recover = {
   ],
 } as const satisfies CommandDefinition
 
+const accept = {
+  name: 'accept',
+  summary: 'Keep the running cluster, and give up what its backup had before',
+  details:
+    'For backup-not-current, it makes restores read the running cluster, and waits up to 60 s for ' +
+    'that. First stop any other cluster that writes to the backup. Other timelines are not deleted. ' +
+    'For backup-missing, it makes one member forget the archive that is gone.\n\n' +
+    "Give it the member's --config-file, or the member's flags and variables.",
+  operands: [['<problem>', 'Problem that status reports: backup-not-current or backup-missing']],
+  flags: [backupKeyFlag, dryRunFlag, resultJsonFlag, ...memberFlags],
+} as const satisfies CommandDefinition
+
 const snapshot = {
   name: 'snapshot',
   summary: 'Save, verify and restore backups',
@@ -276,7 +288,7 @@ export const commandSections = [
   {
     title: 'Backup',
     summary: 'Save, restore or copy a cluster',
-    commands: [recover, snapshot, mirror],
+    commands: [recover, accept, snapshot, mirror],
   },
   { title: 'Topics', summary: topic.summary, commands: [topic] },
   {

@@ -145,9 +145,15 @@ export const problemRemedies = {
     text: ([verify]) =>
       `Look for damage with \`${verify}\`, and move the damaged files out of the backup.`,
   }),
-  'accept-missing-backup': destructive<'file'>({
-    text: (_, { file }) =>
-      `If you emptied or replaced the backup on purpose, delete \`${file}\` in the member's data directory, and this clears within 10 seconds.`,
+  'settle-timeline': safe({
+    commands: () => ['metastore snapshot list BACKUP_URL --verify'],
+    text: ([verify]) =>
+      `Follow the remedy of backup-not-current or backup-unused, and this clears within 5 minutes. If the status has neither, run \`${verify}\`.`,
+  }),
+  'accept-missing-backup': destructive({
+    commands: () => ['metastore accept backup-missing --config-file FILE'],
+    text: ([accept]) =>
+      `If you emptied or replaced the backup on purpose, run \`${accept}\` on the member's machine.`,
   }),
   'delete-rehearsal-marks': destructive<'mark' | 'claim'>({
     text: (_, { mark, claim }) =>
@@ -161,7 +167,12 @@ export const problemRemedies = {
   'separate-backup-of-copy': safe({
     commands: () => ['--backup-directory'],
     text: ([directory]) =>
-      `If a copy or an unrelated cluster shares the backup, give that its own \`${directory}\`, and then delete continuous/current from the shared backup while its owner runs. That gives up nothing.`,
+      `If a copy or an unrelated cluster shares the backup, first give that its own \`${directory}\`.`,
+  }),
+  'keep-running-cluster': destructive({
+    commands: () => ['metastore accept backup-not-current --config-file FILE'],
+    text: ([accept]) =>
+      `To keep this cluster without a restart, and give up the revisions that only the backup has, run \`${accept}\` on a member's machine.`,
   }),
   'free-memory': destructive({
     commands: () => ['metastore compact now', 'metastore top'],

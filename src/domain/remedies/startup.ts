@@ -93,9 +93,9 @@ export const startupRemedies = {
     text: (_, { mark, claim }) =>
       `correct --backup-directory if it has changed, and delete any files ${mark} and ${claim} from the backup`,
   }),
-  'reclaim-rehearsed-backup': destructive<'file'>({
-    text: (_, { file }) =>
-      `If the status then reports backup-not-current, delete ${file} from the backup.`,
+  'reclaim-rehearsed-backup': destructive({
+    commands: () => ['metastore accept backup-not-current --config-file FILE'],
+    text: ([accept]) => `If the status then reports backup-not-current, run "${accept}".`,
   }),
   'renew-spent-force': destructive<'marker'>({
     commands: () => ['--force-new-cluster'],

@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import { type BaseId, type BaseManifest, readBaseManifest } from '../../archive/format/index.js'
 import { isAccessFailure } from '../../archive/target/index.js'
 import { Mutex } from '../../base/async/mutex.js'
-import { readWholeFile, replaceFile } from '../../base/disk/file-system.js'
+import { type FileSystem, readWholeFile, replaceFile } from '../../base/disk/file-system.js'
 import { parseJson } from '../../base/encoding/parse-json.js'
 import { currentFormat } from '../../base/formats.js'
 import { hintFor, type Problem, problem } from '../../domain/problems/kinds.js'
@@ -13,7 +13,7 @@ import { recordFileName } from '../../member/data-directory/entries.js'
 import type { Startup } from '../../member/startup.js'
 
 const seenName = 'backup-seen.json'
-/** What {@link seenName} had when the archive went missing. An operator deletes it to accept the loss. */
+/** What {@link seenName} had when the archive went missing. {@link acceptMissingArchive} deletes it. */
 const missingName = 'backup-missing.json'
 const formatVersion = currentFormat('archiveMemory')
 /** A crash can lose this much of {@link ArchiveMemory.checkedMs}. */
@@ -30,6 +30,19 @@ const schema = v.object({
 })
 
 type Seen = v.InferOutput<typeof schema>
+
+/** Accepts the loss for the member in a data directory, whether or not it runs. @throws if it reports none */
+export async function acceptMissingArchive(
+  files: Pick<FileSystem, 'exists' | 'remove'>,
+  dataDirectory: string,
+  isDryRun = false,
+): Promise<void> {
+  const path = join(dataDirectory, missingName)
+  if (await files.exists(path)) return isDryRun ? undefined : files.remove(path)
+  throw new Error(
+    `${dataDirectory} records no missing backup; pass the settings of the member that the status names`,
+  )
+}
 
 /** No method rejects, because a disk that fails must not stop the backup. */
 export class ArchiveMemory {
@@ -125,7 +138,7 @@ export class ArchiveMemory {
       } else if (bases.some((each) => isSame(each, missing)) || (await this.#isDismissed())) {
         this.#missing = undefined
         await this.#attempt(missingName, (path) => this.#files.remove(path))
-      } else if (!this.#isMissingStored) await this.#storeMissing()
+      } else if (!this.#isMissingStored) await this.#storeMissing(missing)
       await this.#remember(bases.at(-1), appliedIndex)
     })
   }
@@ -159,8 +172,9 @@ export class ArchiveMemory {
   }
 
   async #lose(base: BaseId): Promise<void> {
+    // Stored first, so that whoever sees the problem can accept it.
+    await this.#storeMissing(base)
     this.#missing = base
-    await this.#storeMissing()
     this.#startup.environment.logger.error('the backup URL no longer leads to the same archive', {
       location: this.#seen.url,
       snapshot: base.snapshot,
@@ -168,8 +182,8 @@ export class ArchiveMemory {
     })
   }
 
-  async #storeMissing(): Promise<void> {
-    this.#isMissingStored = await this.#write(missingName, { ...this.#seen, base: this.#missing })
+  async #storeMissing(base: BaseId): Promise<void> {
+    this.#isMissingStored = await this.#write(missingName, { ...this.#seen, base })
   }
 
   async #isDismissed(): Promise<boolean> {

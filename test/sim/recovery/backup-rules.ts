@@ -5,8 +5,8 @@ import { describeArchive } from '../../../src/domain/problems/archive-summary.js
 import { archiveOf } from '../../../src/domain/problems/backups.js'
 import type { Problem } from '../../../src/domain/problems/kinds.js'
 import { remedies } from '../../../src/domain/remedies/advise.js'
+import { acceptMissing } from '../../remedies/accept-steps.js'
 import { findRemedy } from '../../remedies/printed.js'
-import { dataDirectory } from '../world/machine.js'
 import { writtenRange } from './backup.js'
 import { type Restored, restoreFrom, verify } from './backup-restore.js'
 import type { Group } from './ledger.js'
@@ -86,8 +86,11 @@ export async function isBackedUp(scene: Scene): Promise<boolean> {
 /** Follows the remedies. Nothing better than the present archive is left. */
 export async function repairBackup({ site }: Scene, findings: readonly Problem[]): Promise<void> {
   for (const { detail, remedy } of findings) {
-    const file = findRemedy(remedy, remedies['accept-missing-backup'])?.values.file
-    if (file) site.machine(/^member (\w)/.exec(detail)[1]).disk.erase(`${dataDirectory}/${file}`)
+    if (!findRemedy(remedy, remedies['accept-missing-backup'])) continue
+    // The problem outlasts the command by some seconds, and a second run fails.
+    await acceptMissing(site.machine(/^member (\w)/.exec(detail)[1])).catch((error) => {
+      if (!error.message.includes('records no missing backup')) throw error
+    })
   }
   if (!findings.some(({ remedy }) => remedy.includes('--verify'))) return
   await site.backup.audit()

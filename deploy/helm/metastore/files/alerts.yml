@@ -346,7 +346,7 @@ groups:
           problem: backup-missing
         annotations:
           summary: The backup is gone, or is another one{{ range $i, $s := printf "metastore_problem{problem='backup-missing',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, delete `backup-missing.json` in the member's data directory, and this clears within 10 seconds.
+          description: Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, run `metastore accept backup-missing --config-file FILE` on the member's machine.
       - alert: MetastoreRecoveryIgnored
         expr: max by (job, namespace) (metastore_problem{problem="recovery-ignored"} == 1)
         for: 1m
@@ -355,7 +355,7 @@ groups:
           problem: recovery-ignored
         annotations:
           summary: The backup records a recovery that did not replace this cluster
-          description: "If a rehearsal or a copy has used this backup, delete the files `continuous/CLUSTER-recovered` and `continuous/recovery` from it, which gives up nothing. If the status then reports backup-not-current, delete continuous/current from the backup. If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`"
+          description: 'If a rehearsal or a copy has used this backup, delete the files `continuous/CLUSTER-recovered` and `continuous/recovery` from it, which gives up nothing. If the status then reports backup-not-current, run "metastore accept backup-not-current --config-file FILE". If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`'
       - alert: MetastoreBackupUnused
         expr: max by (job, namespace) (metastore_problem{problem="backup-unused"} == 1)
         for: 1m
@@ -382,7 +382,7 @@ groups:
         annotations:
           summary: A restore would not choose this cluster
           description: |-
-            If a copy or an unrelated cluster shares the backup, give that its own `--backup-directory`, and then delete continuous/current from the shared backup while its owner runs. That gives up nothing. Otherwise:
+            If a copy or an unrelated cluster shares the backup, first give that its own `--backup-directory`. To keep this cluster without a restart, and give up the revisions that only the backup has, run `metastore accept backup-not-current --config-file FILE` on a member's machine. Or choose with a restart:
             1. Stop all members, the leader last, and any other cluster that writes to the backup.
             2. On the leader's machine, choose the data.
                To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`

@@ -49,7 +49,7 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'member',
     title: 'The backup is gone, or is another one',
-    remedy: `Mount the backup's disk, or put its files back. This clears once the member finds them. ${advise('accept-missing-backup', { file: 'backup-missing.json' })}`,
+    remedy: `Mount the backup's disk, or put its files back. This clears once the member finds them. ${advise('accept-missing-backup')}`,
   },
   'recovery-ignored': {
     severity: 'critical',
@@ -60,7 +60,7 @@ export const backupKinds = {
         mark: 'continuous/CLUSTER-recovered',
         claim: 'continuous/recovery',
       }),
-      advise('reclaim-rehearsed-backup', { file: 'continuous/current' }),
+      advise('reclaim-rehearsed-backup'),
       advise('give-up-one-cluster'),
     ].join(' '),
   },
@@ -74,6 +74,6 @@ export const backupKinds = {
     severity: 'critical',
     scope: 'cluster',
     title: 'A restore would not choose this cluster',
-    remedy: `${advise('separate-backup-of-copy')} Otherwise:\n${chooseHistory}`,
+    remedy: `${advise('separate-backup-of-copy')} ${advise('keep-running-cluster')} Or choose with a restart:\n${chooseHistory}`,
   },
 } as const satisfies Record<string, ProblemKind>

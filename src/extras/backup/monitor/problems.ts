@@ -4,6 +4,7 @@ import { restoreSpaceBytes } from '../../../archive/replay/restore-space.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { isAt } from '../../../base/network/peer-address.js'
 import { type Problem, problem } from '../../../domain/problems/kinds.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import { startedVotersOf } from '../../../member/decide/find-members.js'
 import {
@@ -60,6 +61,10 @@ export function rehearsalProblem(
   const error = errorOf(rehearsal)
   if (hasCode(error, 'backup-key')) return keyProblem(flags.name)
   if (hasCode(error, 'backup-denied')) return unrestorable(flags, 'may not read all of the backup')
+  if (hasCode(error, 'configuration-invalid')) {
+    const found = unrestorable(flags, 'would not know which timeline to restore')
+    return { ...found, remedy: advise('settle-timeline') }
+  }
   if (error) return unrestorable(flags, 'would fail to restore the backup')
   if (isOfRival(rehearsal)) return undefined
   if (isBehind(rehearsal) && rehearsal.standing.timeline)
