@@ -30,6 +30,7 @@ An instance has \`key\`, \`host\`, \`pid\`, \`state\`, \`prefixes\`, \`revision\
 A rejection has \`prefixes\`, \`revision\`, \`reason\`, \`instances\`, \`undo\`, \`undone\`, \`candidates\`, \`heldUp\` and \`retry\``,
   init: `\`adminPath\`, \`backupUrl\`, \`backupKeyPath\`, \`expires\` and \`members\`, each with ${memberFiles}`,
   'cert member': `\`expires\`, the \`updated\` files, and the member's ${memberFiles}`,
+  'cert forget': '`name`, and the names of the remaining `members`',
   'cert client': '`user`, `path` and `expires`',
   'cert browser': '`user`, `path`, `password` and `expires`',
   'cert renew': 'an array of objects with `path` and `expires`',

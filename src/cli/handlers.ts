@@ -32,6 +32,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   instances: async () => (await import('./commands/instances/instances-command.js')).runInstances,
   init: async () => (await import('./commands/setup/init-command.js')).runInit,
   'cert member': async () => (await cert()).issueMember,
+  'cert forget': async () => (await import('./commands/setup/forget-command.js')).forgetMember,
   'cert client': async () => (await cert()).issueClient,
   'cert browser': async () => (await cert()).issueBrowser,
   'cert renew': async () => (await import('./commands/setup/renew-command.js')).renewCertificates,

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { createCluster } from '../support/init-cluster.js'
 import { runLine } from '../support/run-command.js'
@@ -13,13 +13,14 @@ async function setUp(...names: string[]) {
   return { cluster, stderrOf, moveAway }
 }
 
-test('a rotation goes ahead once a removed member is deleted from the plan', async () => {
+test('a rotation goes ahead once a removed member is forgotten', async () => {
   const { cluster, stderrOf, moveAway } = await setUp('a', 'b')
   moveAway('b')
   const remedy = remedyIn(await stderrOf('cert rotate start'), 'forget-removed-member')
-  const path = cluster.path(remedy.values.file)
-  const plan = JSON.parse(readFileSync(path, 'utf8'))
-  writeFileSync(path, JSON.stringify({ ...plan, members: plan.members.slice(0, 1) }))
+  await cluster.setUp(remedy.command('cert forget'))
+  expect(readFileSync(cluster.path('admin/env'), 'utf8')).not.toContain(`//${cluster.host('b')}:`)
+  expect(await stderrOf('cert forget b')).toContain('has no member "b"; it has a')
+  expect(await stderrOf('cert forget a')).toContain('is the only member')
   expect(await cluster.setUp('cert rotate start')).toContain('Step 1 of 3')
 })
 

@@ -8,9 +8,14 @@ const sanFlag = repeatable(
 const revokesNothing =
   'Earlier certificates for this name stay valid. If a key has leaked, remove its user and choose a new name.'
 
+const dirFlag = flag(
+  '--dir <path>',
+  'Where admin/ and the other folders are (default: the working directory)',
+)
+
 const sharedFlags = [
   flag('--days <number>', 'Validity of the certificates, from 1 to 3650 (default: 365)'),
-  flag('--dir <path>', 'Where admin/ and the other folders are (default: the working directory)'),
+  dirFlag,
   resultJsonFlag,
 ] as const
 
@@ -44,6 +49,14 @@ const cert = {
       summary: 'Write the folder for a new or replacement member',
       operands: [['<member>', 'Member as NAME=HOST or NAME=HOST:PORT']],
       flags: [sanFlag, ...sharedFlags],
+    },
+    {
+      name: 'forget',
+      summary: 'Drop a removed member from admin/',
+      details:
+        'Run it after "metastore member remove NAME". Its folder and certificates stay as they are.',
+      operands: [['<name>', 'Member name', 'not-empty']],
+      flags: [dirFlag, resultJsonFlag],
     },
     {
       name: 'client',

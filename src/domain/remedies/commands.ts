@@ -15,8 +15,9 @@ export const commandRemedies = {
     commands: () => ['metastore cert rotate start'],
     text: ([rotate]) => `The certificate works once the members have the files of "${rotate}".`,
   }),
-  'forget-removed-member': destructive<'file'>({
-    text: (_, { file }) => `If you have removed the member, delete it from ${file}`,
+  'forget-removed-member': destructive<'name'>({
+    commands: ({ name }) => [`metastore cert forget ${name}`],
+    text: ([forget]) => `If you have removed the member, run "${forget}"`,
   }),
   'move-rival-folder': destructive({
     text: () => 'move one of them away',

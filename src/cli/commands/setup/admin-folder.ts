@@ -27,7 +27,7 @@ const sansSchema = v.pipe(
   v.transform((names) => parseSans(names)),
 )
 
-/** Users edit the file to drop a removed member, so its values get the checks of the arguments. */
+/** Users may have edited the file, so its values get the checks of the arguments. */
 const planSchema = v.object({
   version: v.literal(planVersion),
   token: tokenSchema,

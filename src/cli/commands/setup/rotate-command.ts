@@ -152,7 +152,7 @@ function requireMembers({ members }: ClusterPlan, { leaves }: IssuedFiles): void
   if (missing === undefined) return
   throw new Error(
     `the folder of member ${missing.name} is missing or incomplete; copy it here from ${missing.host}, without data/. ` +
-      advise('forget-removed-member', { file: 'admin/cluster.json' }),
+      advise('forget-removed-member', { name: missing.name }),
   )
 }
 
