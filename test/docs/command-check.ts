@@ -45,7 +45,7 @@ export function rejectionOf(line: string): string | undefined {
       .find(
         (flag) => /\(required\)/.test(flag.description) && !isGiven(invocation.flags[flag.name()]),
       )
-    return missing ? `${invocation.name}: missing ${missing.long}` : invocation.warnings[0]
+    return missing ? `${invocation.name}: missing ${missing.long}` : undefined
   } catch (error) {
     return messageOf(error)
   }
