@@ -22,8 +22,6 @@ export interface Change {
   readonly before: StoredEntry | undefined
   /** Undefined if the key is deleted. */
   readonly after: ByteString | undefined
-  /** Set if the key was exported with a lease, and is added without one. */
-  readonly losesLease?: boolean
 }
 
 export interface TransactionLimits {
@@ -65,7 +63,8 @@ const changeOverheadBytes = 40
 const requestOverheadBytes = 256
 
 /**
- * Compares a file with the store. Like a rollback, pruning skips a key that belongs to a client,
+ * Compares a file with the store. A key that was exported with a lease is skipped, because its copy
+ * would never expire. Like a rollback, pruning skips any key that belongs to a client,
  * now or in the file. A configuration file that names a leased key changes its value. Consumer
  * offsets are written only if they are lost, and a rollout record never is.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
@@ -97,14 +96,12 @@ export function planImport(
     const { key, value, line, isLeased } = entry
     const before = remaining.get(key)
     remaining.delete(key)
-    if (isRecordKey(key)) skipped.push(key)
+    if (isLeased || isRecordKey(key)) skipped.push(key)
     else if (areLostOffsets(entry, before, hasTopic)) add({ key, before, after: value }, line)
     else if (prune && (belongsToClient(entry) || (file.isDump && belongsToClient(before))))
       skipped.push(key)
     else if (before?.value === value) unchangedEntries.push(before)
     else if (holdsOffsets(entry) || holdsOffsets(before)) skipped.push(key)
-    else if (before === undefined && isLeased)
-      add({ key, before, after: value, losesLease: true }, line)
     else add({ key, before, after: value }, line)
   }
   const spared = new Set<ByteString>()

@@ -33,7 +33,6 @@ export async function importWarnings(
   { prefix = '', typed, limits, firstKeys, hints }: WarningOptions,
 ): Promise<string[]> {
   const retyped = typed ? [] : changes.filter(losesType).map(({ key }) => key)
-  const permanent = changes.filter(({ losesLease }) => losesLease).map(({ key }) => key)
   const conflicts = firstKeys
     ? await findKeys(rangesAround(changes, prefix), firstKeys, limits)
     : []
@@ -41,10 +40,6 @@ export async function importWarnings(
     ...warningOf(
       retyped,
       `the value loses its JSON quotes, and with them its type; ${hints.typed}`,
-    ),
-    ...warningOf(
-      permanent,
-      `leases are not imported, so the key will not expire, and a lock stays held; to skip it, remove it from the file, or ${hints.prune}`,
     ),
     ...warningOf(
       conflicts,

@@ -296,7 +296,7 @@ test('pruning, the drift check and a schema leave a leased key alone', async () 
   expect((await load('--prune --dry-run --exit-code', 'port: 3')).code).toBe(3)
 })
 
-test('pruning neither restores nor deletes a key that was exported with a lease', async () => {
+test('an import neither restores nor deletes a key that was exported with a lease', async () => {
   const { store, run, put, values, schema } = await startWithLease()
   await put('a/port', '1')
   for (const key of ['a/released', 'a/rewritten']) await put(key, 'old', 7n)
@@ -305,12 +305,12 @@ test('pruning neither restores nor deletes a key that was exported with a lease'
   await put('a/rewritten', 'new', 7n)
   expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(0)
   await put('a/port', '2')
-  const { err } = await run('import - --dry-run', file)
-  expect(err).toMatch(/warning: "a\/released": leases are not imported.*add --prune\n$/)
+  expect((await run('import -', file)).err).toContain('skipped 2 leased keys')
+  expect(await values()).toEqual({ 'a/port': '1', 'a/rewritten': 'new' })
   expect((await run(`import - --prune --schema ${schema}`, file)).code).toBe(0)
   expect(await values()).toEqual({ 'a/port': '1', 'a/rewritten': 'new' })
   await run('import - --prefix b/', file)
-  expect(Object.keys(await values('b/'))).toEqual(['b/port', 'b/released', 'b/rewritten'])
+  expect(Object.keys(await values('b/'))).toEqual(['b/port'])
 })
 
 test('pruning keeps a key that has been leased since its export', async () => {
