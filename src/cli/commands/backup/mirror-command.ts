@@ -14,13 +14,13 @@ import { sameSignalMs, stopSignals } from '../../stop-signals.js'
 import { ClientFlags } from '../shared/client-flags.js'
 
 /**
- * Runs `metastore mirror` until interrupted.
+ * Runs `metastore mirror` until interrupted. Returns the exit code, which is 0 only for a complete copy.
  * @throws MetastoreError with a user-facing message
  */
 export async function runMirror(
   command: Subcommand<'mirror'>,
   process: CommandProcess,
-): Promise<void> {
+): Promise<number> {
   const flags = new ClientFlags(command.flags, process.env)
   const from = flags.get('from')
   if (from === undefined) throw configurationError('mirror: --from is required')
@@ -60,10 +60,11 @@ export async function runMirror(
     destination.close()
     report.end()
     warnOfLeasedKeys(mirror, isDryRun, process.stderr)
-    // Scripts read the last status, which has not changed if the mirror had caught up before.
+    // The last status has not changed if the mirror had caught up before.
     if (isComplete && process.stderr.isTTY) process.stderr.write('the destination is complete\n')
   })
   if (preview !== undefined) await printPreview(preview, command, process)
+  return isDryRun || isComplete ? 0 : 1
 }
 
 /** The first signal stops the mirror, and a second one skips its final copy. */

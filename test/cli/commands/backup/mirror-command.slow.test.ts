@@ -139,7 +139,7 @@ test('the switch-over in the manual leaves a complete destination, also after an
     void first.stop()
     return first.printed.includes('incomplete: stopped before catching up')
   })
-  expect(await first.ended).toBe(0)
+  expect(await first.ended).toBe(1)
 
   line.isCut = false
   await using second = new StartedMirror(...flags, '--overwrite')
