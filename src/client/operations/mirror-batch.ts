@@ -14,8 +14,6 @@ export interface MirrorBatchOptions {
   readonly maxOperations: number
   /** Runs one transaction. */
   write(operations: readonly RequestOp[]): Promise<unknown>
-  /** Called when everything that was added has been written. */
-  onFlushed(): void
 }
 
 /** Merges groups of operations into transactions, and splits only those that do not fit in one. */
@@ -53,7 +51,6 @@ export class MirrorBatch {
   async flush(): Promise<void> {
     if (this.#count > 0) await this.#write(this.#groups)
     this.clear()
-    this.#options.onFlushed()
   }
 
   clear(): void {

@@ -25,8 +25,9 @@ import { Retries } from '../concurrency/retries.js'
 import { LiveSession, type Position, type Read } from '../live/live-session.js'
 import type { RemoteStore } from '../transport/remote-store.js'
 import { DestinationCheck, DestinationLostError } from './destination-check.js'
-import { LeasedKeys } from './leased-keys.js'
+import { type Difference, differenceOf, isEqual, type KeyPair, pairsOf } from './key-pairs.js'
 import { MirrorBatch } from './mirror-batch.js'
+import { MirrorLeases } from './mirror-leases.js'
 import { OldestWrites } from './oldest-writes.js'
 import { RecentWrites } from './recent-writes.js'
 
@@ -75,8 +76,6 @@ class OverwriteNeededError extends MetastoreError {
   }
 }
 
-type Difference = 'added' | 'changed' | 'deleted'
-
 /**
  * The time limit for catching up after a stop. It starts below the 10 seconds after which Docker
  * kills a container, and grows because confirming a prefix can take a scan of its keys.
@@ -95,7 +94,7 @@ export class Mirror {
   readonly #batch: MirrorBatch
   /** The clusters whose keys under `__metastore/` are known to be topic metadata. */
   readonly #withTopics = new Set<RemoteStore>()
-  #leased = new LeasedKeys()
+  readonly #leases: MirrorLeases
   #sourceCluster: bigint | undefined
   /** The source's changes up to here are copied or batched. */
   #position: Position = { revision: 0, keyCount: 0 }
@@ -115,13 +114,12 @@ export class Mirror {
     this.#batch = new MirrorBatch({
       maxOperations: options.maxOperations,
       write: (operations) => this.#write(operations),
-      onFlushed: () => this.#leased.confirm(),
     })
-  }
-
-  /** The copied keys that have a lease at the source. After a preview, those that would be copied. */
-  get leased(): Pick<LeasedKeys, 'count' | 'example'> {
-    return this.#leased
+    this.#leases = new MirrorLeases({
+      ...options,
+      signal: this.#halted,
+      retry: (call) => this.#retry(call),
+    })
   }
 
   /**
@@ -155,7 +153,10 @@ export class Mirror {
     return this.#untilHalted(async () => {
       const counts = { added: 0, changed: 0, deleted: 0 }
       await this.#requireRoom()
-      await this.#compare(await this.#countSource(), (_, difference) => counts[difference]++)
+      const { header } = await this.#countSource()
+      for await (const pair of this.#pairs(header?.revision ?? 0)) {
+        if (!isEqual(pair)) counts[differenceOf(pair)]++
+      }
       return counts
     })
   }
@@ -177,6 +178,7 @@ export class Mirror {
       return await work()
     } finally {
       deadline?.cancel()
+      this.#leases.close()
       signal.removeEventListener('abort', stop)
       forceSignal?.removeEventListener('abort', halt)
     }
@@ -198,9 +200,7 @@ export class Mirror {
       try {
         const counted = await this.#countSource()
         if (restart && !mayOverwrite) await this.#requireRelatedSource(counted, restart)
-        const leased = await this.#compare(counted, (operation) => this.#batch.add([operation]))
-        await this.#batch.flush()
-        this.#leased = leased
+        await this.#copy(counted)
         this.#isFollowing = true
         return await this.#follow()
       } catch (cause) {
@@ -214,7 +214,7 @@ export class Mirror {
         const error = isReplaced
           ? new MetastoreError('cluster-mismatch', 'the source was restored or replaced')
           : cause
-        const needsCopy = hasCode(error, 'compacted', 'cluster-mismatch')
+        const needsCopy = hasCode(error, 'compacted', 'cluster-mismatch', 'lease-not-found')
         if (!needsCopy || signal.aborted) throw error
         restart = error
         this.#isFollowing = false
@@ -257,15 +257,8 @@ export class Mirror {
     return this.#read(this.#options.source, { ...this.#options.range, countOnly: true })
   }
 
-  /**
-   * Passes on the operations that sync the destination to the revision of a count. Returns the keys
-   * that have a lease at that revision.
-   */
-  async #compare(
-    { header, count }: RangeResponse,
-    apply: (operation: RequestOp, difference: Difference) => unknown,
-  ): Promise<LeasedKeys> {
-    const { source, destination } = this.#options
+  /** Syncs the destination to the revision of a count. */
+  async #copy({ header, count }: RangeResponse): Promise<void> {
     const revision = header?.revision ?? 0
     this.#withTopics.clear()
     this.#sourceCluster = header?.clusterId
@@ -273,29 +266,24 @@ export class Mirror {
     this.#recent = new RecentWrites()
     this.#oldest = new OldestWrites()
     this.#destinationCheck = new DestinationCheck()
-    const present = this.#keys(destination, 0)
-    let other = await present.next()
+    this.#leases.beginCopy()
     let keys = 0
-    const leased = new LeasedKeys()
-    for await (const { key, value, lease } of this.#keys(source, revision)) {
-      if (lease !== 0n) {
-        leased.add(key)
-        this.#leased.add(key)
+    for await (const pair of this.#pairs(revision)) {
+      const { key, original, copy } = pair
+      const isExpiring =
+        copy !== undefined && copy.lease !== 0n && !this.#leases.isRenewing(copy.lease)
+      if (isExpiring || !isEqual(pair)) {
+        await this.#batch.add([original ? putOf(original) : deleteOp({ key })])
       }
-      while (!other.done && Buffer.compare(other.value.key, key) < 0) {
-        await apply(deleteOp({ key: other.value.key }), 'deleted')
-        other = await present.next()
-      }
-      const isPresent = !other.done && other.value.key.equals(key)
-      if (!isPresent) await apply(putOp({ key, value }), 'added')
-      else if (!other.value?.value.equals(value)) await apply(putOp({ key, value }), 'changed')
-      if (isPresent) other = await present.next()
-      if (++keys % 1000 === 0) this.#report({ kind: 'copying', keys })
+      if (original && ++keys % 1000 === 0) this.#report({ kind: 'copying', keys })
     }
-    for (; !other.done; other = await present.next()) {
-      await apply(deleteOp({ key: other.value.key }), 'deleted')
-    }
-    return leased
+    await this.#batch.flush()
+  }
+
+  /** Pairs the source's keys at `revision` with the destination's. */
+  #pairs(revision: number): AsyncGenerator<KeyPair, void> {
+    const { source, destination } = this.#options
+    return pairsOf(this.#keys(source, revision), this.#keys(destination, 0))
   }
 
   /** Yields keys in order. Revision 0 reads each page at the latest revision. */
@@ -356,11 +344,13 @@ export class Mirror {
           if (!isSame) throw new MetastoreError('cluster-mismatch')
         },
         flush: () => this.#batch.flush(),
-        confirm: () =>
-          this.#destinationCheck.confirm(
+        confirm: async () => {
+          await this.#destinationCheck.confirm(
             (request) => this.#read(destination, request, source),
             range.key,
-          ),
+          )
+          await this.#retry(() => this.#leases.confirm(source), source)
+        },
         onLag: (behind) => {
           if (!this.#isRetrying) this.#report({ kind: 'following', behind })
         },
@@ -387,9 +377,7 @@ export class Mirror {
     for (const { kv } of events) this.#recent.add(kv)
     const changes = await this.#withoutMetadata(events)
     for (const { kv } of changes) this.#oldest.add(kv)
-    for (const change of changes) if (isLeased(change)) this.#leased.add(change.kv.key)
     await this.#batch.add(await this.#changing(changes))
-    for (const change of changes) if (!isLeased(change)) this.#leased.release(change.kv.key)
   }
 
   /**
@@ -435,13 +423,14 @@ export class Mirror {
     return this.#withTopics.has(store)
   }
 
-  #write(success: readonly RequestOp[]): Promise<void> {
+  #write(operations: readonly RequestOp[]): Promise<void> {
     const { destination } = this.#options
     // Safe to retry, because the mirror is the only writer.
-    const txn = () => destination.txn({ success }, { signal: this.#halted, repeatable: true })
+    const txn = (success: readonly RequestOp[]) =>
+      this.#retry(() => destination.txn({ success }, { signal: this.#halted, repeatable: true }))
     return this.#destinationCheck.write(
-      success,
-      async () => (await this.#retry(txn))?.header?.revision,
+      operations,
+      async () => (await this.#leases.write(operations, txn))?.header?.revision,
       (request) => this.#read(destination, request),
     )
   }
@@ -478,14 +467,13 @@ export class Mirror {
   }
 }
 
-function isLeased({ type, kv }: Event): boolean {
-  return type === EventType.PUT && kv.lease !== 0n
+/** The put names the source's lease, which {@link MirrorLeases} replaces. */
+function putOf({ key, value, lease }: KeyValue): RequestOp {
+  return putOp({ key, value, lease })
 }
 
 function operationOf({ type, kv }: Event): RequestOp {
-  return type === EventType.PUT
-    ? putOp({ key: kv.key, value: kv.value })
-    : deleteOp({ key: kv.key })
+  return type === EventType.PUT ? putOf(kv) : deleteOp({ key: kv.key })
 }
 
 /** Sorts changes by key and groups consecutive deletions. Each put is its own group. */

@@ -28,6 +28,9 @@ class ScriptedServer {
   maxOperations = 128
   before = async () => {}
   watches = new Set()
+  /** The number of renewals of each live lease. */
+  leases = new Map<bigint, number>()
+  lastLease = 100n
 
   get revision() {
     return this.history.length - 1
@@ -44,14 +47,22 @@ class ScriptedServer {
   }
 
   /** Writes one revision, in which undefined deletes a key. */
-  write(changes) {
+  write(changes, leaseOf = (_name: string) => 0n) {
     const known = new Map(this.at(this.revision).map((kv) => [`${kv.key}`, kv]))
     const events = Object.entries<string | undefined>(changes).map(([name, text]) => {
       const [key, value] = [Buffer.from(name), Buffer.from(text ?? '')]
       const version = text === undefined ? 0 : (known.get(name)?.version ?? 0) + 1
       const modRevision = this.revision + 1
       const createRevision = known.get(name)?.createRevision ?? modRevision
-      const kv = { key, value, version, createRevision, modRevision, lease: 0n, encoded: key }
+      const kv = {
+        key,
+        value,
+        version,
+        createRevision,
+        modRevision,
+        lease: leaseOf(name),
+        encoded: key,
+      }
       return { type: version > 0 ? EventType.PUT : EventType.DELETE, kv, sizeBytes: 1 }
     })
     this.history.push(events)
@@ -105,8 +116,36 @@ class ScriptedServer {
       (put ?? deletion).key,
       put?.value.toString(),
     ])
-    this.write(Object.fromEntries(changes))
+    const puts = success.flatMap(({ requestPut }) => requestPut ?? [])
+    if (puts.some(({ lease }) => lease !== 0n && !this.leases.has(lease))) {
+      throw new MetastoreError('lease-not-found')
+    }
+    const leaseOf = (name) => puts.find(({ key }) => `${key}` === name)?.lease ?? 0n
+    this.write(Object.fromEntries(changes), leaseOf)
     return { header: { revision: this.revision } }
+  }
+
+  /** The only other request is for a lease's TTL. */
+  async call() {
+    return { grantedTtl: 9 }
+  }
+
+  async leaseGrant() {
+    this.leases.set(++this.lastLease, 0)
+    return { id: this.lastLease }
+  }
+
+  async leaseKeepAlive({ id }, { signal }) {
+    await this.admit(signal)
+    if (!this.leases.has(id)) return { ttl: 0 }
+    this.leases.set(id, this.leases.get(id) + 1)
+    return { ttl: 9 }
+  }
+
+  expireLeases() {
+    const leased = this.at(this.revision).filter(({ lease }) => lease !== 0n)
+    this.write(Object.fromEntries(leased.map(({ key }) => [key, undefined])))
+    this.leases.clear()
   }
 
   watch(listener) {
@@ -428,6 +467,42 @@ describe('a destination', () => {
     destination.isDown = false
     await clock.advance(5000)
     expectCaughtUp()
+  })
+})
+
+describe('the lease of a copy', () => {
+  const startWithLock = () => start((source) => source.write({ 'a/lock': 'x' }, () => 1n))
+
+  test('is renewed until the mirror stops, also while the source is down', async () => {
+    const { source, destination, clock, forceSignal } = await startWithLock()
+    source.isDown = true
+    await clock.advance(9000)
+    forceSignal.abort('stop')
+    await clock.advance(9000)
+    expect([...destination.leases.values()]).toEqual([3])
+  })
+
+  test.each([[{ other: 'x' }], [{ 'a/lock2': 'x' }]])(
+    'is replaced if it expires before the source writes %j',
+    async (changes) => {
+      const { source, destination, clock, expectCaughtUp, copies } = await startWithLock()
+      destination.expireLeases()
+      source.write(changes, () => 1n)
+      await clock.advance(9000)
+      expectCaughtUp()
+      expect(copies()).toBe(1)
+    },
+  )
+
+  test('makes a stop incomplete if it has expired in an outage', async () => {
+    const { destination, clock, ended, stop } = await startWithLock()
+    destination.isDown = true
+    await clock.advance(10_000)
+    destination.expireLeases()
+    destination.isDown = false
+    stop()
+    await clock.advance(1000)
+    expect(await ended).toBe(false)
   })
 })
 

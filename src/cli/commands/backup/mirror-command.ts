@@ -1,12 +1,12 @@
 import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
 import { prefixRange, toByteString } from '../../../base/encoding/bytes.js'
-import { abridge, excerpt } from '../../../base/encoding/quoting.js'
+import { abridge } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
 import { connectStore, Mirror, type MirrorProgress } from '../../../client/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
-import { counted, printLine, printProblem } from '../../output/printing.js'
+import { counted, printLine } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -37,7 +37,7 @@ export async function runMirror(
     process.stderr,
     !isDryRun && command.flags.json,
   )
-  const mirror: Mirror = new Mirror({
+  const mirror = new Mirror({
     source,
     destination,
     maxOperations,
@@ -45,7 +45,7 @@ export async function runMirror(
     mayOverwrite: command.flags.overwrite,
     clock: systemClock,
     ...signalsOf(process),
-    onProgress: (progress) => report.show(progress, mirror.leased.count),
+    onProgress: (progress) => report.show(progress),
   })
   let isComplete = false
   const work: Promise<Preview | undefined> = isDryRun
@@ -59,7 +59,6 @@ export async function runMirror(
     source.close()
     destination.close()
     report.end()
-    warnOfLeasedKeys(mirror, isDryRun, process.stderr)
     // The last status has not changed if the mirror had caught up before.
     if (isComplete && process.stderr.isTTY) process.stderr.write('the destination is complete\n')
   })
@@ -88,28 +87,12 @@ async function previewOf(mirror: Mirror): Promise<Preview> {
   return { action: `add ${counted(added, 'key')}, change ${changed} and delete ${deleted}`, fields }
 }
 
-function warnOfLeasedKeys(
-  { leased: { count, example } }: Mirror,
-  isDryRun: boolean,
-  stderr: CommandProcess['stderr'],
-): void {
-  if (example === undefined) return
-  const keys = `${counted(count, 'leased key')}, such as ${excerpt(example.toString())},`
-  printProblem(
-    stderr,
-    isDryRun
-      ? `${keys} would be copied without a lease`
-      : `${keys} will never expire at the destination; delete such keys there, or, if no client writes there yet, mirror again with --overwrite until they have expired at the source`,
-  )
-}
-
 /** Interval between progress lines when the output is not a terminal. */
 const lineIntervalMs = 10_000
 
 /** Reports progress: in place on a terminal, otherwise as periodic lines. */
 class Report {
   readonly #output: NodeJS.WriteStream
-  readonly #stderr: CommandProcess['stderr']
   readonly #isTerminal: boolean
   readonly #line: ProgressLine
   readonly #isJson: boolean
@@ -117,18 +100,15 @@ class Report {
   #text = ''
   #printed = ''
   #printedAtMs = 0
-  #hasWarned = false
 
   constructor(output: NodeJS.WriteStream, stderr: CommandProcess['stderr'], isJson: boolean) {
     this.#isJson = isJson
     this.#output = output
-    this.#stderr = stderr
     this.#isTerminal = stderr.isTTY === true
     this.#line = new ProgressLine(stderr)
   }
 
-  show(progress: MirrorProgress, leasedKeys: number): void {
-    if (leasedKeys > 0) this.#warnOnce()
+  show(progress: MirrorProgress): void {
     this.#text = this.#isJson ? jsonOf(progress) : textOf(progress)
     const isCaughtUp = progress.kind === 'following' && progress.behind === 0
     const state = isCaughtUp ? 'caught-up' : progress.kind
@@ -136,24 +116,12 @@ class Report {
     this.#state = state
     const isDue = systemClock.nowMs() - this.#printedAtMs >= lineIntervalMs
     if (isNews || (isDue && (this.#isJson || !this.#isTerminal))) this.#print()
-    const leased = leasedKeys > 0 ? `, ${counted(leasedKeys, 'leased key')}` : ''
-    this.#line.show(textOf(progress) + leased)
+    this.#line.show(textOf(progress))
   }
 
   /** Prints the final status, which shows whether the mirror had caught up. */
   end(): void {
     this.#print()
-  }
-
-  /** Warns early, because a mirror that is killed cannot report the keys that it leaves. */
-  #warnOnce(): void {
-    if (this.#hasWarned) return
-    this.#hasWarned = true
-    this.#line.clear()
-    printProblem(
-      this.#stderr,
-      'leases are not copied: a leased key, such as a lock, becomes permanent at the destination if the mirror stops before the source deletes it',
-    )
   }
 
   #print(): void {

@@ -196,38 +196,40 @@ test('splits a large transaction, and stops at a value that needs a higher limit
   await expectEqual(source, destination)
 })
 
-test('warns of the leased keys that it leaves at the destination', async () => {
+test("attaches leased keys to leases of its own, with the source's TTL", async () => {
   await using source = await createMetastore()
   await using destination = await createMetastore()
   const flags = ['--from', source.endpoints.join(), '--to', destination.endpoints.join()]
   const put = (key: string, lease: bigint) =>
     source.store.put({ key: bytes(key), value: bytes(`${lease}`), lease })
-  for (const id of [1n, 2n]) await source.store.leaseGrant({ id, ttl: 600 })
-  await put('revoked', 1n)
+  const leaseOf = async (key: string) =>
+    (await destination.store.range({ key: bytes(key) })).kvs[0].lease
+  const ttlOf = async (key: string) =>
+    (await destination.store.leaseTimeToLive({ id: await leaseOf(key) })).grantedTtl
+  await source.store.leaseGrant({ id: 1n, ttl: 600 })
+  await source.store.leaseGrant({ id: 2n, ttl: 3599 })
+  await put('early', 1n)
   await put('detached', 2n)
-  const preview = new StartedMirror(...flags, '--dry-run')
-  expect(await preview.ended).toBe(0)
-  expect(preview.printed).toContain('2 leased keys, such as detached, would be copied')
-
   await using first = new StartedMirror(...flags)
-  await waitFor('the early warning', () => first.printed.includes('leases are not copied'))
-  await source.store.leaseRevoke({ id: 1n })
+  await expectEqual(source, destination)
   await put('detached', 0n)
+  await put('late', 2n)
   await expectEqual(source, destination)
-  await put('lock', 2n)
-  await expectEqual(source, destination)
+  await waitFor('it follows', () => first.printed.includes('following'))
   expect(await first.stop()).toBe(0)
-  expect(first.printed).toContain('1 leased key, such as lock, will never expire')
+  expect([await ttlOf('early'), await ttlOf('late'), await leaseOf('detached')]).toEqual([
+    600,
+    3600,
+    0n,
+  ])
 
-  // The key is already there, so this mirror does not write it.
+  // Nobody renews the first mirror's leases, and an earlier release copied keys without any.
+  const abandoned = await leaseOf('early')
+  await destination.client.put('late', '2')
   await using second = new StartedMirror(...flags, '--overwrite')
-  await waitFor('the early warning', () => second.printed.includes('leases are not copied'))
-  await source.store.leaseRevoke({ id: 2n })
-  await expectEqual(source, destination)
-  await put('last', 0n)
-  await expectEqual(source, destination)
-  await second.stop()
-  expect(second.printed).not.toContain('never expire')
+  await waitFor('it follows', () => second.printed.includes('following'))
+  await destination.store.leaseRevoke({ id: abandoned })
+  expect([await ttlOf('early'), await ttlOf('late')]).toEqual([600, 3600])
 })
 
 test('copies a prefix over TLS with credentials, and overwrites only with --overwrite', async () => {
