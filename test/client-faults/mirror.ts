@@ -66,7 +66,7 @@ export async function runMirror(
   const world = { cluster, destination, range, networks: [from, to, writing], seen, statuses }
   const random = seededRandom(plan.seed)
   const writer = new Workload('writer', client, plan, seen, random)
-  using mirror = startMirror(world, bug)
+  using mirror = startMirror(world, plan, bug)
   await awaitZero(world, mirror, cleanUpMs * 2)
   let afterFaultsMs: number
   try {
@@ -99,7 +99,11 @@ export async function runMirror(
   return { violations: seen.violations, events: statuses.count, recoveryMs, slowestRecipe }
 }
 
-function startMirror({ cluster, networks, range, seen, statuses }: MirrorWorld, bug?: MirrorBug) {
+function startMirror(
+  { cluster, networks, range, seen, statuses }: MirrorWorld,
+  plan: MirrorPlan,
+  bug?: MirrorBug,
+) {
   const source = connectStore(networks[mirrorLinks.source].endpoints, cluster.login)
   const destination = connectStore(networks[mirrorLinks.destination].endpoints, {})
   const stopping = new AbortController()
@@ -107,7 +111,8 @@ function startMirror({ cluster, networks, range, seen, statuses }: MirrorWorld, 
     source: statuses.observingSource(source),
     destination: statuses.observingDestination(destination),
     range,
-    mayOverwrite: false,
+    // Following a restore discards writes.
+    mayOverwrite: plan.faults.some(({ name }) => name === 'restore'),
     maxOperations,
     clock: systemClock,
     signal: stopping.signal,

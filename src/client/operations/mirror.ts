@@ -24,11 +24,11 @@ import { readPages, type StoreCalls } from '../concurrency/index.js'
 import { Retries } from '../concurrency/retries.js'
 import { LiveSession, type Position, type Read } from '../live/live-session.js'
 import type { RemoteStore } from '../transport/remote-store.js'
+import { CopyRecord } from './copy-record.js'
 import { DestinationCheck, DestinationLostError } from './destination-check.js'
 import { type Difference, differenceOf, isEqual, type KeyPair, pairsOf } from './key-pairs.js'
 import { MirrorBatch } from './mirror-batch.js'
 import { MirrorLeases } from './mirror-leases.js'
-import { OldestWrites } from './oldest-writes.js'
 import { RecentWrites } from './recent-writes.js'
 
 export interface KeyRange {
@@ -43,7 +43,7 @@ export interface MirrorOptions {
   readonly range: KeyRange
   /**
    * Whether the destination may already have keys in the range. Keys missing from the source are
-   * deleted, even if the source comes back empty or unrelated.
+   * deleted, even if the source has lost them or another client wrote them.
    */
   readonly mayOverwrite: boolean
   /** The destination's limit on operations per transaction. */
@@ -100,7 +100,7 @@ export class Mirror {
   #position: Position = { revision: 0, keyCount: 0 }
   #session: LiveSession | undefined
   #recent = new RecentWrites()
-  #oldest = new OldestWrites()
+  readonly #record = new CopyRecord()
   #destinationCheck = new DestinationCheck()
   /** Cancels all requests. */
   readonly #halted = new CancelSource()
@@ -199,7 +199,7 @@ export class Mirror {
     for (;;) {
       try {
         const counted = await this.#countSource()
-        if (restart && !mayOverwrite) await this.#requireRelatedSource(counted, restart)
+        if (restart && !mayOverwrite) await this.#requireSafeCopy(counted, restart)
         await this.#copy(counted)
         this.#isFollowing = true
         return await this.#follow()
@@ -217,8 +217,9 @@ export class Mirror {
         const needsCopy = hasCode(error, 'compacted', 'cluster-mismatch', 'lease-not-found')
         if (!needsCopy || signal.aborted) throw error
         restart = error
+        if (this.#isFollowing) this.#record.revision = this.#position.revision
         this.#isFollowing = false
-        this.#batch.clear()
+        if (mayOverwrite) this.#batch.clear()
         this.#report({ kind: 'restarting', error })
         await retries.wait()
       }
@@ -237,19 +238,17 @@ export class Mirror {
     }
   }
 
-  /** The destination may have the only copy of what a source has lost. */
-  async #requireRelatedSource({ header, count }: RangeResponse, restart: Error): Promise<void> {
-    const { source, destination } = this.#options
-    const isOnlyCompacted =
-      hasCode(restart, 'compacted') &&
-      header?.clusterId === this.#sourceCluster &&
-      (header?.revision ?? 0) >= this.#position.revision
-    if (isOnlyCompacted && count > 0) return
-    if (await this.#oldest.isAnyIn((request) => this.#read(source, request))) return
-    if ((await this.#keys(destination, 0).next()).done) return
-    const state = count === 0 ? 'is now empty' : 'now has unrelated data'
+  /** The destination may have the only copy of what the source has lost, or of its own writes. */
+  async #requireSafeCopy({ header, count }: RangeResponse, restart: Error): Promise<void> {
+    await this.#batch.flush()
+    const revision = header?.revision ?? 0
+    const hasSameId = header?.clusterId === this.#sourceCluster
+    const hasGoneBack = hasSameId && hasCode(restart, 'cluster-mismatch')
+    const state = { revision, hasGoneBack, seemsCompacted: hasSameId && !hasGoneBack && count > 0 }
+    const risk = await this.#record.findRisk(this.#pairs(revision), state)
+    if (risk === undefined) return
     throw new OverwriteNeededError(
-      `the source ${state}, so the destination may have the only copy of its keys; to discard them, mirror again with --overwrite`,
+      `${count === 0 ? 'the source is now empty' : risk}; to discard what only the destination has, mirror again with --overwrite`,
     )
   }
 
@@ -264,7 +263,6 @@ export class Mirror {
     this.#sourceCluster = header?.clusterId
     this.#position = { revision, keyCount: count }
     this.#recent = new RecentWrites()
-    this.#oldest = new OldestWrites()
     this.#destinationCheck = new DestinationCheck()
     this.#leases.beginCopy()
     let keys = 0
@@ -275,6 +273,7 @@ export class Mirror {
       if (isExpiring || !isEqual(pair)) {
         await this.#batch.add([original ? putOf(original) : deleteOp({ key })])
       }
+      this.#record.addSourceKey(key, original)
       if (original && ++keys % 1000 === 0) this.#report({ kind: 'copying', keys })
     }
     await this.#batch.flush()
@@ -294,8 +293,7 @@ export class Mirror {
       const hasMetadata =
         kvs.some(({ key }) => isReservedKey(key)) && (await this.#hasTopics(store))
       const keys = hasMetadata ? kvs.filter(({ key }) => !isReservedKey(key)) : kvs
-      const seen = store === this.#options.source ? this.#oldest : this.#destinationCheck
-      for (const kv of keys) seen.add(kv)
+      if (store !== this.#options.source) for (const kv of keys) this.#destinationCheck.add(kv)
       yield* keys
     }
   }
@@ -367,17 +365,17 @@ export class Mirror {
       },
     })
     this.#session = session
-    const reason = await session.run()
-    this.#position = session.position
-    return reason
+    return session.run().finally(() => {
+      this.#position = session.position
+    })
   }
 
   /** Adds one revision's events to the batch. */
   async #queue(events: readonly Event[]): Promise<void> {
     for (const { kv } of events) this.#recent.add(kv)
     const changes = await this.#withoutMetadata(events)
-    for (const { kv } of changes) this.#oldest.add(kv)
     await this.#batch.add(await this.#changing(changes))
+    for (const { kv } of changes) this.#record.addSourceKey(kv.key, kv)
   }
 
   /**
@@ -430,7 +428,13 @@ export class Mirror {
       this.#retry(() => destination.txn({ success }, { signal: this.#halted, repeatable: true }))
     return this.#destinationCheck.write(
       operations,
-      async () => (await this.#leases.write(operations, txn))?.header?.revision,
+      async () => {
+        const revision = (await this.#leases.write(operations, txn))?.header?.revision
+        // Deleting missing keys takes no revision, so the current one may be another client's.
+        const hasPut = operations.some(({ requestPut }) => requestPut)
+        if (revision !== undefined && hasPut) this.#record.addOwnWrite(revision)
+        return revision
+      },
       (request) => this.#read(destination, request),
     )
   }

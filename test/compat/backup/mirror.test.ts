@@ -1,6 +1,14 @@
 import { expect, test } from 'vitest'
+import { LeaseService } from '../../../src/wire/generated/lease-service.js'
 import { KvService } from '../../../src/wire/generated/services.js'
-import { DeleteRangeRequest, RangeRequest, TxnRequest } from '../../../src/wire/index.js'
+import {
+  DeleteRangeRequest,
+  LeaseGrantRequest,
+  LeaseTimeToLiveRequest,
+  PutRequest,
+  RangeRequest,
+  TxnRequest,
+} from '../../../src/wire/index.js'
 import { type ServerProcess, startEtcd } from '../../support/member-process.js'
 import { RawClient } from '../../support/raw-client.js'
 import { bytes, deleteOp, putOp } from '../../support/requests.js'
@@ -23,14 +31,18 @@ test.each(['from', 'to'])('copies a running cluster %s etcd', async (direction) 
       success: [putOp('a', '1'), putOp('b', '2'), deleteOp('before/1')],
     })
     await left.call(KvService.txn, txn)
+    await left.call(LeaseService.leaseGrant, LeaseGrantRequest.create({ id: 7n, ttl: 600 }))
+    await left.call(KvService.put, PutRequest.create({ key: bytes('lock'), lease: 7n }))
     const many = { key: bytes('before/2'), rangeEnd: bytes('before/3') }
     const { deleted } = await left.call(KvService.deleteRange, DeleteRangeRequest.create(many))
     expect(deleted).toBe(1111)
     const expected = await keysOf(left)
     await waitFor('both have the same keys', async () => (await keysOf(right)) === expected)
     const { kvs } = await right.call(KvService.range, RangeRequest.create(allKeys))
-    const [a, b] = ['a', 'b'].map((name) => kvs.find(({ key }) => `${key}` === name))
+    const [a, b, lock] = ['a', 'b', 'lock'].map((name) => kvs.find(({ key }) => `${key}` === name))
     expect(a?.modRevision).toBe(b?.modRevision)
+    const lease = LeaseTimeToLiveRequest.create({ id: lock?.lease })
+    expect((await right.call(LeaseService.leaseTimeToLive, lease)).grantedTtl).toBe(600)
     expect(await mirror.stop()).toBe(0)
     expect(mirror.printed).toMatch(/following: 0 revisions behind\n$/)
   } finally {
