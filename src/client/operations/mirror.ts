@@ -383,16 +383,22 @@ export class Mirror {
    * merged into range deletions, since the source can delete any number of keys at once.
    */
   async #changing(changes: readonly Event[]): Promise<RequestOp[]> {
-    const { maxOperations, source } = this.#options
+    const { maxOperations, source, destination } = this.#options
     if (changes.length <= maxOperations) return changes.map(operationOf)
+    await this.#batch.flush()
     const operations: RequestOp[] = []
     for (const run of runsOf(changes)) {
       const [first, last] = [run[0] as Event, run.at(-1) as Event]
       const range = { key: first.kv.key, rangeEnd: keyAfter(last.kv.key) }
       const revision = first.kv.modRevision
-      const left =
-        run.length > 1 && (await this.#read(source, { ...range, revision, countOnly: true }))
-      if (left && left.count === 0) operations.push(deleteOp(range))
+      const count = async (store: RemoteStore, at: number) =>
+        (await this.#read(store, { ...range, revision: at, countOnly: true })).count
+      // Another client may have written in between at the destination.
+      const isWhole =
+        run.length > 1 &&
+        (await count(source, revision)) === 0 &&
+        (await count(destination, 0)) === run.length
+      if (isWhole) operations.push(deleteOp(range))
       else operations.push(...run.map(operationOf))
     }
     return operations

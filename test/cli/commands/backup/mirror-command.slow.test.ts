@@ -93,6 +93,18 @@ test('copies existing keys and replicates each transaction atomically', async ()
   expect(mirror.printed).toMatch(/following: 0 revisions behind\n$/)
 })
 
+test("a range deletion spares the destination's own keys", async () => {
+  await using source = await createMetastore({ seed: { a1: '', a2: '', a4: '' } })
+  await using destination = await createMetastore()
+  const [from, to] = [source.endpoints.join(), destination.endpoints.join()]
+  await using _mirror = new StartedMirror('--from', from, '--to', to, '--max-txn-ops', '2')
+  await expectEqual(source, destination)
+  await destination.client.put('a3', 'own')
+  await source.client.deletePrefix('a')
+  await waitFor('the deletion', async () => (await destination.client.get('a4')) === undefined)
+  expect(await contentsOf(destination)).toEqual({ a3: 'own' })
+})
+
 test('resumes after a disconnect, and copies again if history was compacted', async () => {
   await using source = await createMetastore({ seed: { a: '1', b: '2', c: '3' } })
   await using destination = await createMetastore()
