@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { systemFileSystem as files } from '../base/disk/file-system.js'
+import { shellWord } from '../base/encoding/quoting.js'
 import type { Logger } from '../base/logging/logger.js'
 import { advise } from '../domain/remedies/advise.js'
 import type { Configuration } from '../member/configuration/index.js'
@@ -13,7 +14,8 @@ import { systemDisk } from './disk.js'
  * Chooses the data directory of a member without `--data-dir`: its own `<name>.metastore`, unless
  * that does not exist and etcd's default, `<name>.etcd`, is a fresh restore, was imported earlier
  * or is to be migrated.
- * @throws MetastoreError `data-directory-unusable` if the migrated data would not be used later
+ * @throws MetastoreError `data-directory-unusable` if an empty store would be served beside etcd's
+ * data, or the migrated data would not be used later
  */
 export async function chooseDefaultDirectory(
   configuration: Configuration,
@@ -27,15 +29,21 @@ export async function chooseDefaultDirectory(
   if (!wasImported && !(await exists(etcdDatabasePath(directory)))) return own
   const unused = "etcd's default data directory is not used"
   const migrates = !wasImported && configuration.migrateFromEtcd
+  const hasOwn = await files.exists(own).catch(() => true)
   if (
     !wasImported &&
     !migrates &&
     !(await isFreshRestore(directory, configuration).catch(() => false))
   ) {
+    if (!hasOwn) {
+      throw directoryError(
+        `${directory} contains etcd's data; ${migrationAdvice}; ${advise('start-beside-etcd', { path: shellWord(own) })}`,
+      )
+    }
     logger.warn(`${unused}; ${migrationAdvice}`, { directory })
     return own
   }
-  if (await files.exists(own).catch(() => true)) {
+  if (hasOwn) {
     if (migrates) {
       throw directoryError(
         `--migrate-from-etcd: both ${directory} and ${own} exist; ${advise('choose-default-directory', { path: own })}`,

@@ -8,6 +8,7 @@ import { messageOf } from '../../src/base/errors/errors.js'
 import { silentLogger } from '../../src/base/logging/logger.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { chooseDefaultDirectory } from '../../src/system/default-directory.js'
+import { invoke } from '../member/configuration/invoke.js'
 import { setup } from '../member/configuration/setup.js'
 import { type ServerProcess, startEtcd } from '../support/member-process.js'
 import { serveMember } from '../support/served-member.js'
@@ -160,4 +161,16 @@ test("etcd's default directory is migrated once metastore's is moved away", asyn
   renameSync(remedy.values.path, `${dataDirectory}.old`)
   expect(await choose()).toBe(etcd.directoryOf('a'))
   await etcd.expectMigration()
+})
+
+test("a member starts empty beside etcd's default directory only with --data-dir", async () => {
+  const etcd = await runningEtcd()
+  const dataDirectory = etcd.directoryOf('a').replace(/etcd$/, 'metastore')
+  const configuration = { ...setup({}).configuration, dataDirectory }
+  const message = await chooseDefaultDirectory(configuration, silentLogger).catch(messageOf)
+  const words = remedyIn(message, 'start-beside-etcd').flag('--data-dir')
+  expect(invoke({ words })).toMatchObject({
+    hasDefaultDataDirectory: false,
+    configuration: { dataDirectory },
+  })
 })

@@ -8,6 +8,10 @@ export const migrationRemedies = {
     text: ([migrate]) =>
       `to migrate it, shut down etcd on all members, and start each with etcd's flags and ${migrate}`,
   }),
+  'start-beside-etcd': safe<'path'>({
+    commands: ({ path }) => [`--data-dir ${path}`],
+    text: ([directory]) => `for a separate store without that data, pass ${directory}`,
+  }),
   'open-member-list-after-migration': safe({
     commands: () => ['--anonymous-client-urls'],
     text: ([flag]) => `if you have any, start each member with ${flag}`,

@@ -257,10 +257,14 @@ test('uses a restored or imported NAME.etcd, unless NAME.metastore exists', asyn
 test('uses a NAME.etcd that etcd has run on only with --migrate-from-etcd', async () => {
   const [own, etcd] = [at('default.metastore'), at('default.etcd')]
   await (await startEtcd({ dataDirectory: etcd })).process.stop()
+  await expect(defaultDirectory()).rejects.toMatchObject({
+    code: 'data-directory-unusable',
+    message: expect.stringContaining('--migrate-from-etcd'),
+  })
+  expect(await defaultDirectory([], '--migrate-from-etcd')).toBe(etcd)
+  mkdirSync(own)
   const warnings: string[] = []
   expect(await defaultDirectory(warnings)).toBe(own)
   expect(warnings).toEqual([expect.stringContaining('--migrate-from-etcd')])
-  expect(await defaultDirectory([], '--migrate-from-etcd')).toBe(etcd)
-  mkdirSync(own)
   await expect(defaultDirectory([], '--migrate-from-etcd')).rejects.toThrow(`move ${own} away`)
 })
