@@ -42,6 +42,8 @@ replaces both: other flags and variables are then ignored, each with a warning. 
 - A boolean flag without a value is \`true\`. Use \`--flag=false\` to disable it.
 - An invalid value or an unknown flag makes the server exit with code 2. An unknown \`ETCD_*\` variable
   or file key causes a warning that suggests the nearest name.
+- A misspelled or ignored setting for the data's location, backups, TLS or authentication also exits with code 2, unless it has the value in use.
+  A file's \`data-dir\` may replace \`ETCD_DATA_DIR\`. \`recover\` and \`snapshot restore\` also reject an ignored name, member list or token.
 
 ## Configuration file
 

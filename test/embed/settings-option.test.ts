@@ -58,7 +58,7 @@ test.each<[string, unknown, string, MetastoreOptions?]>([
   ['enable-log-rotation', true, 'requires an auditLog'],
   ['restore-if-empty', true, "requires settings['backup-continuous']"],
   ['backup-key-file', '', 'must not be empty'],
-  ['backup-key-file', 'key', "has no effect without settings['backup-directory']"],
+  ['backup-key-file', 'key', "requires settings['backup-directory']"],
 ])('rejects %s: %j', (name, value, problem, others) => {
   expect(() => configurationFrom({ ...others, settings: { [name]: value } })).toThrow(
     `settings['${name}']: ${problem}`,

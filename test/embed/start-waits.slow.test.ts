@@ -78,20 +78,19 @@ test.concurrent('a start says that it needs a quorum to set up users', async () 
   await Promise.all(servers.map((server) => server.close()))
 })
 
-test('a key variable is reported as ignored, unless the server has a key', async () => {
+test('a key variable stops the start, unless the settings name a key or none', async () => {
   await using folder = await temporaryFolder('waits')
   const key = `${folder.path}/backup.key`
   writeFileSync(key, await generateBackupKey(), { mode: 0o600 })
   vi.stubEnv('METASTORE_BACKUP_KEY_FILE', key)
   onTestFinished(() => void vi.unstubAllEnvs())
-  for (const [name, more] of Object.entries({ plain: {}, keyed: { 'backup-key-file': key } })) {
-    const options = withBackup(name, `${folder.path}/${name}`, {
-      'restore-if-empty': false,
-      ...more,
-    })
-    await (await createMetastore(options)).close()
-  }
-  expect(warnings.filter((text) => text.includes('backups are not encrypted'))).toEqual([
-    "metastore: this member ignores METASTORE_BACKUP_KEY_FILE, so backups are not encrypted; set settings['backup-key-file'] to the key file's path",
-  ])
+  const start = (name, more = {}) =>
+    createMetastore(
+      withBackup(name, `${folder.path}/${name}`, { 'restore-if-empty': false, ...more }),
+    )
+  await expect(start('missed')).rejects.toThrow(
+    "this member ignores METASTORE_BACKUP_KEY_FILE, so backups would not be encrypted; set settings['backup-key-file']",
+  )
+  for (const [name, file] of Object.entries({ plain: 'none', keyed: key }))
+    await (await start(name, { 'backup-key-file': file })).close()
 })

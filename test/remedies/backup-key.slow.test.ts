@@ -8,7 +8,6 @@ import {
   settleMs,
 } from '../sim/archive/encrypted-cluster.js'
 import { put, read } from '../sim/scenarios/requests.js'
-import { bucketUrl } from '../sim/world/bucket.js'
 import { configurationOf } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, runRecover } from './recover-steps.js'
@@ -17,7 +16,7 @@ import { findingsOf, remediesOf } from './simulated-operator.js'
 const continuous = '--backup-continuous'
 const restoring = [continuous, '--restore-if-empty']
 const scheduled = ['--backup-every=5s', '--backup-keep=2']
-const noKey = '--backup-key-file='
+const noKey = '--backup-key-file=none'
 const faults = [
   { fault: 'no flag', keys: [], flags: [noKey] },
   { fault: 'no file', keys: [], flags: [] },
@@ -171,21 +170,5 @@ test.for(['its key', 'the local data'])(
     if (hasKey) giveKeys('a', oldKey)
     await recoverAndStart(cluster, 'a', hasKey ? command : `${command} --from local`)
     expect(await read(cluster, 'a', 'key')).toBe(hasKey ? 'later' : 'saved')
-  },
-)
-
-test.for(['gs://user:secret@bucket', 's3:/bucket'])(
-  'backup-local: %s is reported until it is corrected',
-  async (url) => {
-    const { cluster, restart } = await encryptedCluster('a', noKey, `--backup-directory=${url}`)
-    const findings = await findingsOf(cluster, 'a')
-    expect(findings).toMatchObject([
-      { id: 'backup-local', detail: expect.not.stringContaining('secret') },
-    ])
-    expect(cluster.logs('a', 'saved backup')).toHaveLength(1)
-    const remedy = remedyIn(findings[0].remedy, 'correct-backup-url')
-    await restart('a', ...remedy.flag('--backup-directory', { BACKUP_URL: bucketUrl }))
-    expect(await findingsOf(cluster, 'a')).toEqual([])
-    expect(cluster.bucket.objects.size).toBeGreaterThan(0)
   },
 )

@@ -11,7 +11,6 @@ if (process.env.METASTORE_TEST_KEY_FILE === undefined) {
   writeFileSync(keyFile, await generateBackupKey(), { mode: 0o600 })
   process.env.METASTORE_TEST_KEY_FILE = keyFile
   process.env.METASTORE_BACKUP_KEY_FILE = keyFile
-  process.env.ETCD_BACKUP_KEY_FILE = keyFile
 }
 
 vi.mock('../../src/archive/target/open-target.js', async (load) => {

@@ -70,6 +70,7 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
       '--advertise-client-urls',
       url,
       ...certificateFlags(options),
+      ...testKeyFlags(options.flags),
       ...(options.flags ?? []),
     ],
     // Otherwise, every Node process would load any extra CA certificates at startup.
@@ -79,6 +80,13 @@ export async function startMember(options: MemberOptions): Promise<ServerProcess
     ...readyTimeout(options),
   })
   return serverProcess(endpoint, started)
+}
+
+/** In the `encrypted` project, gives the tests' key to a member that takes backups. */
+function testKeyFlags(flags: readonly string[] = []): string[] {
+  const keyFile = process.env.METASTORE_TEST_KEY_FILE
+  const hasBackup = flags.some((flag) => flag.startsWith('--backup-directory'))
+  return keyFile !== undefined && hasBackup ? [`--backup-key-file=${keyFile}`] : []
 }
 
 /** Like {@link startMember}, for a real etcd. `etcd` must be installed. */

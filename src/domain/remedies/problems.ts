@@ -135,11 +135,6 @@ export const problemRemedies = {
     text: ([directory]) =>
       `If the backup is not encrypted, or a key is lost, give every member a new \`${directory}\` instead.`,
   }),
-  'correct-backup-url': safe({
-    commands: () => ['--backup-directory BACKUP_URL'],
-    text: ([directory]) =>
-      `Restart the member with \`${directory}\`, using a directory or \`s3://BUCKET/PREFIX\`. For another provider with an S3 API, also set \`AWS_ENDPOINT_URL\`.`,
-  }),
   'remove-damaged-backup-files': destructive({
     commands: () => ['metastore snapshot list BACKUP_URL --verify'],
     text: ([verify]) =>

@@ -203,21 +203,8 @@ export class Backups {
     return [
       ...restore,
       ...this.#memory.problems(),
-      ...this.#locationProblems(),
       ...this.#gapProblems(),
       ...(this.monitor?.timelineProblems() ?? []),
-    ]
-  }
-
-  /** Does not quote the URL, which may contain credentials. */
-  #locationProblems(): Problem[] {
-    if (!this.#configuration.isUnsupportedUrl) return []
-    const { name } = this.#data.configuration
-    return [
-      problem(
-        'backup-local',
-        `member ${name} has an unsupported backup URL, and treats it as a local directory`,
-      ),
     ]
   }
 

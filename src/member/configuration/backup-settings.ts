@@ -1,18 +1,14 @@
 import { resolve, sep } from 'node:path'
-import {
-  isS3Url,
-  isUnsupportedUrl,
-  parseS3Url,
-  rejectUnsupportedUrl,
-} from '../../archive/target/index.js'
-import { configurationError, messageOf } from '../../base/errors/errors.js'
+import { isS3Url, parseS3Url, rejectUnsupportedUrl } from '../../archive/target/index.js'
+import { messageOf } from '../../base/errors/errors.js'
+import { noBackupKey } from './backup-key.js'
+import type { Checks } from './checks.js'
+import { startsAtHome } from './file-paths.js'
 import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
 
 export interface BackupConfiguration {
   /** An absolute path, or `s3://bucket/prefix`. */
   readonly directory: string
-  /** Whether {@link directory} is a local path that was given as a URL, such as `gs://bucket`. */
-  readonly isUnsupportedUrl?: true
   /** An absolute path. Undefined if backups are not encrypted. */
   readonly keyFile?: string | undefined
   readonly everyMs: number
@@ -34,9 +30,8 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
   if (directory === undefined) return undefined
   const { 'backup-every': everyMs, 'backup-keep': keep, 'backup-key-file': keyFile } = values
   return {
-    directory: backupLocation(directory, values['backup-continuous']),
-    ...(isUnsupportedUrl(directory) && { isUnsupportedUrl: true }),
-    ...(keyFile !== undefined && { keyFile: resolve(keyFile) }),
+    directory: isS3Url(directory) ? directory : resolve(directory),
+    ...(keyFile !== undefined && keyFile !== noBackupKey && { keyFile: resolve(keyFile) }),
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
@@ -49,51 +44,47 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
   }
 }
 
-function backupLocation(text: string, isContinuous: boolean): string {
-  try {
-    // Scheduled backups accept any path.
-    if (isContinuous) rejectUnsupportedUrl(text)
-    if (!isS3Url(text)) return resolve(text)
-    parseS3Url(text)
-    return text
-  } catch (error) {
-    throw configurationError(`--backup-directory: ${messageOf(error)}`, error)
-  }
-}
-
 const continuousSettings: readonly SettingName[] = ['backup-segment-interval', 'backup-retention']
-const dependentSettings: readonly SettingName[] = [
+const scheduleSettings: readonly SettingName[] = [
   'backup-key-file',
   'backup-every',
   'backup-keep',
   'backup-include-records',
-  ...continuousSettings,
 ]
 
-/** Warns of each setting that will not do what it appears to do. */
-export function backupWarnings(
-  raw: RawValues,
-  values: SettingValues,
-  dataDirectory: string,
-): string[] {
-  const warn = (name: SettingName, text: string): string[] => {
-    const origin = raw.get(name)?.origin
-    const isOff = values[name] === undefined || values[name] === false
-    return origin === undefined || isOff ? [] : [`${origin}: ${text}`]
-  }
+/** Rejects settings under which no backup would be written, or none would outlast the data. */
+export function checkBackups(raw: RawValues, checks: Checks, dataDirectory: string): void {
+  const { values } = checks
   const directory = values['backup-directory']
-  if (directory === undefined) {
-    const text = 'has no effect without --backup-directory; no backups are written'
-    return dependentSettings.flatMap((name) => warn(name, text))
+  if (directory !== undefined) {
+    checks.compare('backup-directory', ['data-dir'], () =>
+      locationProblem(directory, dataDirectory),
+    )
+    return
   }
-  const problem = locationProblem(directory, dataDirectory)
-  const warnings = problem === undefined ? [] : warn('backup-directory', problem)
+  // Turning the continuous backup off leaves its settings unused on purpose.
+  const isTurnedOff = raw.has('backup-continuous') && !values['backup-continuous']
+  const names = isTurnedOff ? scheduleSettings : [...scheduleSettings, ...continuousSettings]
+  for (const name of names.filter((each) => isOn(raw, values, each)))
+    checks.compare(name, ['backup-directory'], () => 'requires --backup-directory')
+}
+
+function isOn(raw: RawValues, values: SettingValues, name: SettingName): boolean {
+  const value = values[name]
+  return raw.has(name) && value !== undefined && value !== false && value !== noBackupKey
+}
+
+/** Warns of each setting that will not do what it appears to do. */
+export function backupWarnings(raw: RawValues, values: SettingValues): string[] {
+  const warn = (name: SettingName, text: string): string[] =>
+    isOn(raw, values, name) ? [`${raw.get(name)?.origin}: ${text}`] : []
+  if (values['backup-directory'] === undefined) return []
   if (!values['backup-continuous']) {
     const text = `has no effect without --backup-continuous; only snapshots are written, and the newest ${values['backup-keep']} are kept (--backup-keep)`
-    return [...warnings, ...continuousSettings.flatMap((name) => warn(name, text))]
+    return continuousSettings.flatMap((name) => warn(name, text))
   }
   const keepText = 'does not limit the snapshots of --backup-continuous; use --backup-retention'
-  warnings.push(...warn('backup-keep', keepText))
+  const warnings = warn('backup-keep', keepText)
   if (values['backup-retention'] < values['backup-every']) {
     const text =
       'backups are kept for up to twice --backup-every, which is longer than --backup-retention'
@@ -104,14 +95,17 @@ export function backupWarnings(
 
 /** Does not quote a URL, which may contain credentials. */
 function locationProblem(location: string, dataDirectory: string): string | undefined {
-  if (isS3Url(location)) return undefined
-  if (isUnsupportedUrl(location)) {
-    return 'only s3://BUCKET/PREFIX is supported as a URL, so backups go to a local directory of that name'
+  try {
+    rejectUnsupportedUrl(location)
+    if (isS3Url(location)) {
+      parseS3Url(location)
+      return undefined
+    }
+  } catch (error) {
+    return messageOf(error)
   }
-  if (/^~(?:\/|$)/.test(location)) {
-    return '"~" is not expanded, so backups go to a directory of that name in the working directory'
-  }
+  if (startsAtHome(location)) return '"~" is not expanded; use an absolute path'
   return `${resolve(location)}${sep}`.startsWith(`${dataDirectory}${sep}`)
-    ? 'is inside the data directory, so the backups would be lost with the data'
+    ? 'is inside the data directory, so the backups would be lost with the data; move them elsewhere'
     : undefined
 }

@@ -12,9 +12,10 @@ import { isAmbiguousInteger, octalWarning } from './leading-zeros.js'
 import { type GivenValues, presentName } from './old-names.js'
 import type { Setting } from './settings/setting.js'
 import { isSettingName, type RawValue, settings } from './settings/settings.js'
-import { suggestion } from './syntax/suggestion.js'
+import { nearestName, suggestion } from './syntax/suggestion.js'
 import { booleanValue, readValue } from './syntax/values.js'
 import { parseYaml, type YamlMap, type YamlValue } from './syntax/yaml-document.js'
+import { isProtective, type UnusedValue } from './unused-settings.js'
 
 const maxFileBytes = 256 * 1024
 const maxWarnings = 50
@@ -27,6 +28,8 @@ export interface FileValues {
   readonly problems: readonly string[]
   /** One line for each unknown or repeated key. */
   readonly warnings: readonly string[]
+  /** The unknown keys that were apparently meant to protect the data. */
+  readonly misspelled: readonly UnusedValue[]
   /** Whether flags and variables apply on top of the file. */
   readonly allowsOverrides: boolean
 }
@@ -105,8 +108,8 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
   const isRelative = reading.takeOption('paths-relative-to-file')
   const allowsOverrides = reading.takeOption('flags-override-file')
   const values = isRelative ? resolvePaths(reading.values, dirname(file.text)) : reading.values
-  const { empty, problems } = reading
-  return { values, empty, problems, warnings: reading.warnings, allowsOverrides }
+  const { empty, problems, misspelled } = reading
+  return { values, empty, problems, misspelled, warnings: reading.warnings, allowsOverrides }
 }
 
 class FileReading {
@@ -114,6 +117,7 @@ class FileReading {
   readonly empty = new Map<string, string>()
   readonly problems: string[] = []
   readonly warnings: string[] = []
+  readonly misspelled: UnusedValue[] = []
   readonly #path: string
 
   constructor(path: string) {
@@ -143,14 +147,26 @@ class FileReading {
       const lowerCase = name.toLowerCase()
       const origin = `${parent}${excerpt(name)} in ${this.#path}`
       const target = section.get(lowerCase)
-      if (target === undefined) {
-        this.warn(() => `${origin} has no effect: unknown setting${hintFor(lowerCase, section)}`)
-      } else if (name !== lowerCase && map.has(lowerCase)) {
+      if (target === undefined) this.#addUnknown(lowerCase, value, origin, section)
+      else if (name !== lowerCase && map.has(lowerCase)) {
         this.warn(() => `${origin} has no effect: ${lowerCase} is also set`)
       } else if (typeof target === 'string') this.#addValue(target, value, origin, parent !== '')
       else if (isMap(value)) this.add(value, target, `${parent}${name}.`)
       else if (value !== null) this.problems.push(`${origin}: must be a map of settings`)
     }
+  }
+
+  #addUnknown(key: string, value: YamlValue, origin: string, section: Section): void {
+    const meant = meantKey(key, section)
+    const unknown = `unknown setting${meant === undefined ? '' : ` (did you mean ${meant}?)`}`
+    this.warn(() => `${origin} has no effect: ${unknown}`)
+    const target = section.get(meant ?? key)
+    const name = typeof target === 'string' ? target : (meant ?? key)
+    if (value === null || !isProtective(name) || this.misspelled.length === maxWarnings) return
+    // A list or a map never counts as the value in use.
+    const written = typeof value === 'string' ? value : '?'
+    const text = isSettingName(name) ? inFlagSyntax(settings[name], written) : written
+    this.misspelled.push({ name, text, problem: `${origin}: ${unknown}` })
   }
 
   #addValue(flag: string, value: YamlValue, origin: string, isNested: boolean): void {
@@ -195,10 +211,19 @@ function nameOf(key: unknown): string {
   return typeof key === 'string' ? key : '?'
 }
 
-/** A common mistake is to write the flag's full name inside a section. */
-function hintFor(name: string, section: Section): string {
-  const key = [...section].find(([, flag]) => flag === name)?.[0]
-  return suggestion(key ?? name, section.keys())
+/**
+ * Common mistakes besides a typo are to write the flag's full name inside a section, and to shorten
+ * or lengthen the name, as in `backup-dir` or `data-directory`.
+ */
+function meantKey(name: string, section: Section): string | undefined {
+  const keys = [...section.keys()]
+  const dashed = name.replaceAll('_', '-')
+  const [related, other] = keys.filter((key) => key.startsWith(dashed) || dashed === `${key}ectory`)
+  return (
+    keys.find((key) => section.get(key) === name) ??
+    (dashed.includes('-') && other === undefined ? related : undefined) ??
+    nearestName(name, keys)
+  )
 }
 
 /** Rewrites the YAML 1.1 forms of booleans and numbers, unless the setting accepts the text. */

@@ -63,10 +63,8 @@ export function combineTlsSettings(
     warnings.push([auto, `has no effect beside --${fileSetting}`])
   }
   if (isUsed && verifiesCallers && !isGiven(authorities)) {
-    if (isGiven(revocationList)) {
-      problems.push([revocationList, `requires --${authorities} to verify certificates`])
-    }
-    warnings.push([requires, `trusts every public CA, because --${authorities} is not set`])
+    const asking = [revocationList].find(isGiven) ?? requires
+    problems.push([asking, `requires --${authorities} to verify certificates`])
   }
 
   const check =

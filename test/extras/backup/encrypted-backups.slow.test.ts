@@ -66,7 +66,9 @@ test.for(
   [bucketUrl, '/backup'].flatMap((url) => [continuous, scheduled].map((mode) => ({ url, mode }))),
 )('no secret reaches $url ($mode.0)', async ({ url, mode }) => {
   const flags = [`--backup-directory=${url}`, ...mode]
-  expect(await exposedBy(...flags, '--backup-key-file=')).toEqual(expect.arrayContaining(secrets))
+  expect(await exposedBy(...flags, '--backup-key-file=none')).toEqual(
+    expect.arrayContaining(secrets),
+  )
   expect(await exposedBy(...flags)).toEqual([])
 })
 
@@ -118,7 +120,7 @@ test.for([continuous, scheduled])(
 
 /** The bucket plays a file that has an unknown key, which needs no real encryption. */
 async function lockable(...flags: string[]) {
-  const started = await encryptedCluster('a', '--backup-key-file=', ...flags)
+  const started = await encryptedCluster('a', '--backup-key-file=none', ...flags)
   const { bucket } = started.cluster
   const filesOf = (ending: string) =>
     [...bucket.objects.keys()].filter((name) => name.endsWith(ending))

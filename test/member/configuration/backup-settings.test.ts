@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Given } from './invoke.js'
+import { fromFile, type Given, rejection } from './invoke.js'
 import { setup } from './setup.js'
 
 const warningsOf = (line: string) => setup({ words: line.split(' ') }).warnings
@@ -7,29 +7,40 @@ const scheduled = '--backup-directory=backups'
 const continuous = `${scheduled} --backup-continuous`
 
 test.each([
-  ['--backup-every=1h', '--backup-every: has no effect without --backup-directory'],
-  ['--backup-keep=3', '--backup-keep: has no effect without --backup-directory'],
-  ['--backup-include-records', '--backup-include-records: has no effect without --backup-dir'],
-  ['--backup-directory= --backup-retention=1h', '--backup-retention: has no effect without'],
+  ['--backup-every=1h', '--backup-every: requires --backup-directory'],
+  ['--backup-keep=3', '--backup-keep: requires --backup-directory'],
+  ['--backup-key-file=key', '--backup-key-file: requires --backup-directory'],
+  ['--backup-directory= --backup-retention=1h', '--backup-retention: requires --backup-directory'],
+  ['--backup-directory=gs://user:secret@bucket', 'unsupported URL'],
+  ['--backup-directory=s3:/bucket', 'unsupported URL'],
+  ['--backup-directory=~/backups', '"~" is not expanded'],
+  ['--data-dir=data --backup-directory=data/backups', 'inside the data directory'],
+])('%s is rejected', (line, text) => {
+  const message = rejection({ words: line.split(' ') })
+  expect(message).toContain(text)
+  expect(message).not.toContain('secret')
+})
+
+test('a file with relative paths does not hide an unexpanded "~"', () => {
+  const file = 'paths-relative-to-file: true\nbackup-directory: ~/backups'
+  expect(rejection({ words: fromFile, file })).toContain('"~" is not expanded')
+})
+
+test.each([
   [`${scheduled} --backup-retention=720h`, '--backup-retention: has no effect without --backup-c'],
   [`${scheduled} --backup-segment-interval=1s`, '--backup-segment-interval: has no effect'],
   [`${continuous} --backup-keep=3`, '--backup-keep: does not limit'],
   [`${continuous} --backup-retention=1h`, '--backup-retention: backups are kept for up to'],
   [`${continuous} --backup-every=720h`, '--backup-every: backups are kept for up to'],
-  ['--backup-directory=gs://user:secret@bucket', 'a local directory'],
-  ['--backup-directory=s3:/bucket', 'a local directory'],
-  ['--backup-directory=~/backups', '"~" is not expanded'],
-  ['--data-dir=data --backup-directory=data/backups', 'inside the data directory'],
 ])('%s causes a warning', (line, text) => {
-  const warnings = warningsOf(line)
-  expect(warnings).toEqual([expect.stringContaining(text)])
-  expect(warnings.join()).not.toContain('secret')
+  expect(warningsOf(line)).toEqual([expect.stringContaining(text)])
 })
 
 test.each([
-  '--backup-include-records=false --backup-continuous=false',
+  '--backup-include-records=false --backup-continuous=false --backup-key-file=none',
   `${scheduled} --backup-every=720h --backup-keep=3 --backup-include-records`,
   `${continuous} --backup-every=1h --backup-retention=1h --backup-segment-interval=2s`,
+  `${continuous} --backup-retention=1h --backup-directory= --backup-continuous=false`,
   '--backup-directory=s3://bucket/prefix',
   '--data-dir=data --backup-directory=data-backups',
 ])('%s causes no warning', (line) => {
@@ -49,11 +60,6 @@ test.each<[string, string, Given]>([
   [ignored, inFlag, { words: [scheduled], environment: commandKey }],
   [ignored, inFile, { file, environment: commandKey }],
   [ignored, inFlag, { file: overridable, environment: commandKey }],
-  [
-    'this member ignores ETCD_BACKUP_KEY_FILE',
-    inFile,
-    { file, environment: { ETCD_BACKUP_KEY_FILE: 'key' } },
-  ],
   ['--backup-key-file is empty', inFlag, { words: [scheduled, '--backup-key-file', ''] }],
   [
     '--backup-key-file is empty',
@@ -67,10 +73,18 @@ test.each<[string, string, Given]>([
   ],
   [`${inFile} is empty`, inFile, { file: `${file}backup-key-file: ""` }],
   [`${inFile} is empty`, inFile, { file: `${file}backup-key-file:` }],
-])('warns that %s, and names %s', (cause, setting, given) => {
-  expect(setup(given).warnings).toContain(
-    `${cause}, so backups are not encrypted; set ${setting} to the key file's path`,
+])('rejects that %s, and names %s', (cause, setting, given) => {
+  expect(rejection({ words: fromFile, ...given })).toBe(
+    `${cause}, so backups would not be encrypted; set ${setting} to the key file's path, or to "none"`,
   )
+})
+
+test.each<Given>([
+  { words: [scheduled, '--backup-key-file=none'] },
+  { file: `${file}paths-relative-to-file: true\nbackup-key-file: none` },
+])('%j confirms unencrypted backups', (given) => {
+  const { configuration, warnings } = setup({ ...given, environment: commandKey })
+  expect([configuration.backups.keyFile, warnings]).toEqual([undefined, []])
 })
 
 test.each<[string, Given]>([

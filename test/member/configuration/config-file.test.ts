@@ -58,11 +58,14 @@ test('every duration can be a number of nanoseconds', () => {
 })
 
 test.each([
-  ['data_dir: /d', 'data_dir in etcd.yaml has no effect: unknown setting (did you mean data-dir?)'],
+  [
+    'log_level: warn',
+    'log_level in etcd.yaml has no effect: unknown setting (did you mean log-level?)',
+  ],
   ['"a\\nb": 1', 'a\\nb in etcd.yaml has no effect: unknown setting'],
   ['constructor: &a [*a]', 'constructor in etcd.yaml has no effect: unknown setting'],
   [
-    'peer-transport-security: { peer-client-cert-auth: true }',
+    'peer-transport-security: { peer-client-cert-auth: no }',
     'peer-transport-security.peer-client-cert-auth in etcd.yaml has no effect: unknown setting ' +
       '(did you mean client-cert-auth?)',
   ],

@@ -168,7 +168,7 @@ describe("etcd's configuration files", () => {
     const file = [
       'listen-client-urls: https://127.0.0.1:1',
       'client-transport-security: { cert-file: a, allowed-hostname: [x, y] }',
-      'peer-transport-security: { auto-tls: true, key-file: a, cart-file: b }',
+      'peer-transport-security: { auto-tls: true, key-file: a, other: b }',
       'socket-options: { reuse-port: true }',
     ].join('\n')
     expect(rejection({ words: fromFile, file }).split('\n')).toEqual([

@@ -98,7 +98,6 @@ describe('TLS settings', () => {
           `--listen-client-urls: ${url} accepts local connections without a certificate despite --trusted-ca-file`,
         ] as const,
     ),
-    [`${secure} ${identity} --client-cert-auth`, verifying, 'trusts every public CA'],
     [
       `${secure} ${identity} --auto-tls`,
       { clientTls: { ownCertificate: undefined } },

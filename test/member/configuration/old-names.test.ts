@@ -159,9 +159,9 @@ describe("Go's flag syntax", () => {
 })
 
 test('an unknown variable gets a suggestion only if a name is close, and its value is not shown', () => {
-  const environment = { ETCD_DATADIR: '/d', ETCD_PORT: '1', ETCD_ROOT_PASSWORD: 'secret' }
+  const environment = { ETCD_LOGLEVEL: 'warn', ETCD_PORT: '1', ETCD_ROOT_PASSWORD: 'secret' }
   expect(setup({ environment }).warnings).toEqual([
-    'ETCD_DATADIR has no effect: unknown setting (did you mean ETCD_DATA_DIR?)',
+    'ETCD_LOGLEVEL has no effect: unknown setting (did you mean ETCD_LOG_LEVEL?)',
     'ETCD_PORT has no effect: unknown setting',
     'ETCD_ROOT_PASSWORD has no effect: unknown setting',
   ])

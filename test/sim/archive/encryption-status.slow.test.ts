@@ -14,7 +14,7 @@ test('an encrypted backup is reported, except by a member whose keys do not matc
   const { cluster, restart } = await encryptedCluster('a', '--backup-continuous')
   expect(reported(cluster)).toBe(true)
   expect(cluster.logs('a', 'this member encrypts its backups')).toHaveLength(1)
-  await restart('a', '--backup-key-file=')
+  await restart('a', '--backup-key-file=none')
   expect(reported(cluster)).toBeUndefined()
 })
 
@@ -22,7 +22,7 @@ test('a plain backup is reported, and a key does not make it pass for an encrypt
   const { cluster, restart } = await encryptedCluster(
     'a',
     '--backup-continuous',
-    '--backup-key-file=',
+    '--backup-key-file=none',
   )
   expect(reported(cluster)).toBe(false)
   const line = 'this member does not encrypt its backups: it has no --backup-key-file'

@@ -297,15 +297,6 @@ groups:
         annotations:
           summary: A member's keys do not match the backup{{ range $i, $s := printf "metastore_problem{problem='backup-key',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: Give the member a readable `--backup-key-file FILE` with every key that the backup uses; the member that last wrote it has them. Append keys instead of overwriting a file, which may hold the only copy. That takes effect without a restart. If the backup is not encrypted, or a key is lost, give every member a new `--backup-directory BACKUP_URL` instead.
-      - alert: MetastoreBackupLocal
-        expr: max by (job, namespace) (metastore_problem{problem="backup-local"} == 1)
-        for: 1m
-        labels:
-          severity: critical
-          problem: backup-local
-        annotations:
-          summary: Backups go to the local disk instead of their URL{{ range $i, $s := printf "metastore_problem{problem='backup-local',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Restart the member with `--backup-directory BACKUP_URL`, using a directory or `s3://BUCKET/PREFIX`. For another provider with an S3 API, also set `AWS_ENDPOINT_URL`.
       - alert: MetastoreBackupBehind
         expr: |-
           max by (job, namespace) (metastore_problem{problem="backup-behind"} == 1 unless on (job, namespace, instance) metastore_problem{problem="no-quorum"} == 1)

@@ -31,6 +31,7 @@ export function runAccept(command: Subcommand<'accept'>, process: CommandProcess
     flags: new Map(serverFlagsIn(command.flags)),
     environment: process.env,
     readFile: readConfigText,
+    isCommand: true,
   })
   return (problem === 'backup-missing' ? acceptMissing : keepCluster)(setup, command, process)
 }

@@ -1,4 +1,4 @@
-import type { Configuration } from '../../../member/configuration/index.js'
+import { type Configuration, noBackupKey } from '../../../member/configuration/index.js'
 import type { CommandProcess } from '../../serve/serve.js'
 
 export interface KeyFlags {
@@ -6,7 +6,7 @@ export interface KeyFlags {
 }
 
 /**
- * Returns the key file for the backup that a command names. An empty flag turns the defaults off.
+ * Returns the key file for the backup that a command names. An empty flag or `none` turns the defaults off.
  * admin/env has a variable of its own, so that it configures no server started in the same shell.
  */
 export function keyFileOf(
@@ -16,5 +16,6 @@ export function keyFileOf(
 ): string | undefined {
   const byDefault =
     member?.backups?.keyFile || env.ETCD_BACKUP_KEY_FILE || env.METASTORE_BACKUP_KEY_FILE
-  return (flags['backup-key-file'] ?? byDefault) || undefined
+  const keyFile = flags['backup-key-file'] ?? byDefault
+  return keyFile === '' || keyFile === noBackupKey ? undefined : keyFile
 }

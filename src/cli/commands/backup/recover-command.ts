@@ -55,6 +55,7 @@ export async function runRecover(
       flags: new Map(entries),
       environment: process.env,
       readFile: readConfigText,
+      isCommand: true,
     })
   const withoutKey = given.filter(([name]) => name !== 'backup-key-file')
   const own = read(withoutKey).configuration.backups
@@ -103,7 +104,7 @@ export async function runRecover(
     )
   const keyFile = keyFileOf(flags, process, setup.configuration)
   const from = typeof named === 'object' ? { ...named, keyFile } : named
-  const flagged = flags['backup-key-file']
+  const flagged = flags['backup-key-file'] && keyFile
   if (typeof from !== 'object' && backups && flagged && resolve(flagged) !== backups.keyFile) {
     printProblem(
       process.stderr,

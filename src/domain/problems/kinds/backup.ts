@@ -18,12 +18,6 @@ export const backupKinds = {
     title: "A member's keys do not match the backup",
     remedy: [advise('give-backup-keys'), advise('start-new-backup')].join(' '),
   },
-  'backup-local': {
-    severity: 'critical',
-    scope: 'member',
-    title: 'Backups go to the local disk instead of their URL',
-    remedy: advise('correct-backup-url'),
-  },
   'backup-behind': {
     severity: 'critical',
     scope: 'cluster',

@@ -7,16 +7,27 @@ const maxEdits = 3
  * string. `prefix` is common to all names, so it does not count as similarity.
  */
 export function suggestion(given: string, candidates: Iterable<string>, prefix = ''): string {
+  const best = nearestName(given, candidates, prefix)
+  return best === undefined ? '' : ` (did you mean ${best}?)`
+}
+
+/** Returns the name that {@link suggestion} offers, if it is at most `limit` edits away. */
+export function nearestName(
+  given: string,
+  candidates: Iterable<string>,
+  prefix = '',
+  limit = maxEdits,
+): string | undefined {
   const wanted = lettersOf(given.slice(prefix.length))
   let best: string | undefined
-  let fewestEdits = Math.min(maxEdits, Math.ceil(wanted.length / 4)) + 1
+  let fewestEdits = Math.min(limit, Math.ceil(wanted.length / 4)) + 1
   for (const candidate of candidates) {
     const letters = lettersOf(candidate.slice(prefix.length))
     if (Math.abs(letters.length - wanted.length) >= fewestEdits) continue
     const edits = editsBetween(wanted, letters)
     if (edits < fewestEdits) [best, fewestEdits] = [candidate, edits]
   }
-  return best === undefined ? '' : ` (did you mean ${best}?)`
+  return best
 }
 
 /** Counts two swapped letters, as in `gte`, as one edit. */
