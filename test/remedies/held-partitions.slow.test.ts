@@ -3,7 +3,8 @@ import { TopicPreview } from '../../src/cli/commands/topics/topic-preview.js'
 import { problemKinds } from '../../src/domain/problems/kinds.js'
 import { HeldPartitions } from '../../src/topics/controller/recovery/held-partitions.js'
 import { DescribeTopicRequest } from '../../src/wire/index.js'
-import { recordFlags, TopicSite } from '../sim/recovered/topic-site.js'
+import { backupFlags } from '../sim/recovered/site.js'
+import { TopicSite } from '../sim/recovered/topic-site.js'
 import { put } from '../sim/scenarios/requests.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart } from './recover-steps.js'
@@ -40,7 +41,7 @@ async function summaryOf({ cluster }: TopicSite) {
 }
 
 test('midway, the status names the machines to come, and has one next step', async () => {
-  const site = await TopicSite.open({ replicas: 3, flags: recordFlags })
+  const site = await TopicSite.open({ replicas: 3, flags: backupFlags })
   const { cluster } = site
   await site.append('one')
   await cluster.advance(3000)

@@ -92,14 +92,14 @@ export class SnapshotRetention {
   }
 
   /** Never rejects: the backup is good even if older ones cannot be deleted. */
-  async afterBackup(newest: string): Promise<void> {
+  async afterBackup(newest: string, hasTopics = true): Promise<void> {
     const { logger, signal } = this.#options
-    await this.#apply(newest).catch((error: unknown) => {
+    await this.#apply(newest, hasTopics).catch((error: unknown) => {
       if (!signal.aborted) logger.warn('failed to remove old backups', { error })
     })
   }
 
-  async #apply(newest: string): Promise<void> {
+  async #apply(newest: string, hasTopics: boolean): Promise<void> {
     const { target, signal } = this.#options
     const backups = await this.list()
     const bases = await listBaseSnapshots(target, signal)
@@ -107,8 +107,9 @@ export class SnapshotRetention {
     this.#reportOthers(plain)
     const saved = plain.filter(({ state }) => state === 'saved')
     const own = await this.#disownUnrelated(saved, newest)
-    const hasRecords = backups.some(({ files }) => files.includes(recordsName(newest)))
-    for (const { snapshot, files, markers } of await this.#findExpired(own, newest, hasRecords)) {
+    const isComplete =
+      !hasTopics || backups.some(({ files }) => files.includes(recordsName(newest)))
+    for (const { snapshot, files, markers } of await this.#findExpired(own, newest, isComplete)) {
       // The markers go last, because they are the proof that the files are ours.
       await this.#delete(new Set([snapshot, ...files, ...markers]))
     }
@@ -119,7 +120,7 @@ export class SnapshotRetention {
   async #findExpired(
     own: readonly Backup[],
     newest: string,
-    hasRecords: boolean,
+    isComplete: boolean,
   ): Promise<Backup[]> {
     const {
       configuration: { keep, includesRecords },
@@ -131,7 +132,7 @@ export class SnapshotRetention {
     const unreplaced = [...failedBases].filter(
       ([name, failedMs]) => name >= newest || dateMs() - failedMs < lateManifestMs,
     )
-    const keepsLastRecords = includesRecords && !hasRecords
+    const keepsLastRecords = includesRecords && !isComplete
     const surplus = async (isFailed: boolean, count: number) => {
       const group = own.filter(({ snapshot }) => failedBases.has(snapshot) === isFailed)
       return (await findExpired(group, { rule: { count }, files, keepsLastRecords })).expired

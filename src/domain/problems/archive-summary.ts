@@ -78,6 +78,6 @@ export function describeArchive(summary: ArchiveSummary): string[] {
     ...(failing.length > 0 ? [`failing on ${new Intl.ListFormat('en-GB').format(failing)}`] : []),
     ...(failures > 0 ? [`${failures} ${failures === 1 ? 'failure' : 'failures'}`] : []),
     ...(gaps > 0 ? [`${gaps} ${gaps === 1 ? 'gap' : 'gaps'}`] : []),
-    ...(summary.omitsRecords ? ['without topic records (set --backup-include-records)'] : []),
+    ...(summary.omitsRecords ? ['without topic records (--backup-include-records=false)'] : []),
   ]
 }

@@ -78,6 +78,8 @@ export class ScheduledBackups {
   readonly #queue = new Mutex()
   /** How many of the last backups that this member wrote should have had records, but have none. */
   #lackingRecords = 0
+  /** The last snapshot that this member wrote. */
+  #lastName = ''
   /** Records that are still being saved, although their snapshot is complete. `done` never rejects. */
   #lateRecords: { readonly done: Promise<void>; readonly canceling: AbortController } | undefined
   #isReencrypting = false
@@ -159,8 +161,10 @@ export class ScheduledBackups {
       await this.#reportIfGone()
     }
     this.lastBackupMs = last?.dateMs
-    // Another member may have written a complete backup since.
-    if (last?.files.includes(recordsPathOf(last.snapshot))) this.#lackingRecords = 0
+    // Another member may have written a complete backup since. Outside an archive, only its writer
+    // knows whether it needs a records file.
+    const isReplaced = archive === undefined && (last?.snapshot ?? '') > this.#lastName
+    if (isReplaced || last?.files.includes(recordsPathOf(last.snapshot))) this.#lackingRecords = 0
     if (last !== undefined && dateMs() - last.dateMs < configuration.everyMs) return
     const origin = archive?.origin()
     if (origin === undefined) {
@@ -233,8 +237,10 @@ export class ScheduledBackups {
       this.lastBackupMs && Math.round((startMs - this.lastBackupMs) / 1000),
     )
     this.lastBackupMs = startMs
+    this.#lastName = name
+    if (saved.topics === 0 && origin === undefined) this.#lackingRecords = 0
     const tidy = async () => {
-      await retention.afterBackup(name)
+      await retention.afterBackup(name, saved.topics > 0)
       // It can take long, and the next base must not wait for it.
       void this.#reencrypt(origin)
     }
@@ -310,8 +316,8 @@ export class ScheduledBackups {
   }
 
   #logSaved(name: string, saved: SavedBackup, lastAgeSeconds: number | undefined): void {
-    const { configuration, target, logger } = this.#options
-    const { revision, sizeBytes, topics, records, deletedTopics } = saved
+    const { target, logger } = this.#options
+    const { revision, sizeBytes, records, deletedTopics } = saved
     const path = target.locate(name)
     logger.info('saved backup', {
       path,
@@ -320,12 +326,6 @@ export class ScheduledBackups {
       lastAgeSeconds,
       records: records?.records,
     })
-    if (topics > 0 && !configuration.includesRecords) {
-      logger.warn('topic records are left out of the backup; set --backup-include-records', {
-        path,
-        topics,
-      })
-    }
     for (const topic of deletedTopics) {
       logger.warn('topic was deleted during the backup, so records are missing from it', {
         path,
@@ -358,6 +358,8 @@ export class ScheduledBackups {
       )
     const records = {
       exportRecords: configuration.includesRecords ? exportRecords : undefined,
+      // In an archive, the file also marks where the record segments of later topics begin.
+      writesEmptyRecords: onBaseState !== undefined,
       recordsSignal,
       waitForRecords: (saving: SavingRecords) => this.#waitForRecords(saving, canceling, path),
       onRecordsFailure: (error: unknown) => {

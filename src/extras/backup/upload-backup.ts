@@ -12,6 +12,8 @@ import {
 } from '../../topics/backup/index.js'
 
 interface BackupSource extends Pick<SaveBackupOptions, 'responses' | 'exportRecords'> {
+  /** Whether a snapshot without topics gets a records file too. */
+  readonly writesEmptyRecords?: boolean
   /** Called if the records cannot be saved. If it returns, the snapshot is kept without them. */
   readonly onRecordsFailure?: (error: unknown) => void
   /** Cancels only the records. Default: the signal of the whole upload. */
@@ -60,7 +62,7 @@ async function completeBackup(
   const topics = await SavedTopics.read(opened)
   const deleted = new Set<string>()
   let records: RecordsSummary | undefined
-  if (exportRecords !== undefined) {
+  if (exportRecords !== undefined && (topics.count > 0 || source.writesEmptyRecords)) {
     // The records may outlast the open file.
     const checksum = await opened.checksum()
     const snapshot = { checksum: async () => checksum }

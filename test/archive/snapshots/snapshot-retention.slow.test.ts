@@ -1,4 +1,5 @@
-import { rm } from 'node:fs/promises'
+import { readFile, rm } from 'node:fs/promises'
+import { brotliDecompressSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { decodeBase, encodeBase, snapshotName } from '../../../src/archive/format/index.js'
 import { SnapshotRetention } from '../../../src/archive/snapshots/index.js'
@@ -7,7 +8,7 @@ import { openTarget } from '../../../src/archive/target/index.js'
 import { systemFileSystem as files } from '../../../src/base/disk/file-system.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { ScheduledBackups } from '../../../src/extras/backup/scheduled-backups.js'
-import { MemberStatus, StatusResponse } from '../../../src/wire/index.js'
+import { ExportRecordsResponse, MemberStatus, StatusResponse } from '../../../src/wire/index.js'
 import { listArchive, putInArchive } from '../../support/archive-files.js'
 import { withoutStallTimer } from '../../support/backup-clock.js'
 import { FakeClock } from '../../support/fake-clock.js'
@@ -47,6 +48,13 @@ async function* damaged(responses) {
   for await (const { blob } of responses)
     yield { blob: blob.length === 32 ? Buffer.alloc(32) : blob }
 }
+
+/** A snapshot with one topic, whose partitions are empty. */
+async function* topicSnapshot() {
+  const path = `${import.meta.dirname}/../../topics/backup/fixtures/format-1.db.br`
+  yield { blob: brotliDecompressSync(await readFile(path)) }
+}
+const topics = { exportRecords: async () => ExportRecordsResponse.create() }
 
 const warningsOf = ({ lines }) => lines.filter(({ level }) => level === 'warn')
 
@@ -341,12 +349,11 @@ test('attempts slow down while their files cannot be deleted', async () => {
 
 test('in a directory, a snapshot gets its name after its records', async () => {
   await using folder = await temporaryFolder('bucket')
-  await using server = await openStore()
   const named: string[] = []
   const rename = (from, to) => files.rename(from, to).then(() => void named.push(to))
   const target = await openTarget(folder.path, { files: { ...files, rename } })
-  const options = { target, configuration: { includesRecords: true } }
-  await using member = await startBackups(folder.path, 1n, () => server.store.snapshot(), options)
+  const options = { target, topics, configuration: { includesRecords: true } }
+  await using member = await startBackups(folder.path, 1n, topicSnapshot, options)
   await member.idle()
   const suffixes = named.flatMap((path) => /\.db(.*)/.exec(path)?.[1] ?? [])
   expect(suffixes).toEqual(['.1.part', '.records', '', '.1'])
@@ -354,10 +361,9 @@ test('in a directory, a snapshot gets its name after its records', async () => {
 
 test('a snapshot that a stale listing omits keeps its records and its marker', async () => {
   await using folder = await temporaryFolder('bucket')
-  await using server = await openStore()
   const target = await openTarget(folder.path)
-  const options = { target, configuration: { keep: 5, includesRecords: true } }
-  await using member = await startBackups(folder.path, 1n, () => server.store.snapshot(), options)
+  const options = { target, topics, configuration: { keep: 5, includesRecords: true } }
+  await using member = await startBackups(folder.path, 1n, topicSnapshot, options)
   await member.idle()
   const before = await listArchive(folder.path)
   const list = target.list.bind(target)

@@ -24,7 +24,7 @@ export async function runAgeingSeed(seed: number, options: AgeingOptions = {}) {
   const scarce = seed % 2 === 0 ? 'memory' : 'disk'
   const site = new Site(seed, note)
   scaleDown(site, scarce)
-  site.flags.push('--engine=level', '--backup-include-records', ...(options.flags ?? []))
+  site.flags.push('--engine=level', ...(options.flags ?? []))
   const traffic = new Traffic(site)
   await traffic.start(weekMs)
   const possible = faults.filter(({ needsSpareDisk }) => !needsSpareDisk || scarce !== 'disk')

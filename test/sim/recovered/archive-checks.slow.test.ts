@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { put } from '../scenarios/requests.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { backupFlags } from './site.js'
+import { TopicSite } from './topic-site.js'
 
 async function archived(flags: string[] = []): Promise<TopicSite> {
-  const site = await TopicSite.open({ flags: [...recordFlags, ...flags], names: 'a' })
+  const site = await TopicSite.open({ flags: [...backupFlags, ...flags], names: 'a' })
   await put(site.cluster, 'a', 'key', 'value')
   await site.cluster.advance(3000)
   await archive(site, 'first', 'second')

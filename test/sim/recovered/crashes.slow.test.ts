@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { crashesOf, layoutFlags, sweep } from '../scenarios/crash-points.js'
 import { read } from '../scenarios/requests.js'
-import { backupFlags, Site } from './site.js'
+import { Site } from './site.js'
+import { keysOnlyFlags } from './topic-site.js'
 
 const crashes = (['local', 'backup', 'join'] as const).flatMap((action) =>
   crashesOf([action === 'join' ? 'b' : 'a'])
@@ -13,7 +14,8 @@ test.each(crashes)('$action survives a $how crash with the $engine engine', (cra
   sweep(crash, async (point) => {
     const { action, how, victims } = crash
     const [name] = victims
-    const site = await Site.start([...backupFlags, ...layoutFlags(crash, point)])
+    // The record must survive on the disk.
+    const site = await Site.start([...keysOnlyFlags, ...layoutFlags(crash, point)])
     const { cluster } = site
     const machine = cluster.machine(name)
     await site.createTopic()

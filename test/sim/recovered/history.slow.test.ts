@@ -3,7 +3,7 @@ import { bytes } from '../../support/requests.js'
 import { expectEqualData, put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { backupFlags, Site } from './site.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { TopicSite } from './topic-site.js'
 
 const everything = { key: Buffer.from([0]), rangeEnd: Buffer.from([0]) }
 const revisionOf = (cluster: SimulatedCluster) => cluster.store('a').header().revision
@@ -139,7 +139,7 @@ test('the watches of a cluster that has started empty do not resume in the resto
 })
 
 test('a watch sees what the restore itself changes', async () => {
-  const site = await TopicSite.open({ flags: recordFlags, names: 'a' })
+  const site = await TopicSite.open({ flags: backupFlags, names: 'a' })
   const { cluster } = site
   await site.append('record')
   await cluster.advance(5000)

@@ -4,7 +4,7 @@ import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recov
 import { put } from '../scenarios/requests.js'
 import { beforeAuth, securedSite } from './access-site.js'
 import { backupFlags, Site } from './site.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { keysOnlyFlags, TopicSite } from './topic-site.js'
 
 const [watches, locks] = [/^watches that saw/, /^locks and elections/].map((text) =>
   expect.stringMatching(text),
@@ -44,9 +44,9 @@ async function mistaken(flags: string[]) {
 }
 
 test.for([
-  ['the backup and the disk', recordFlags, false],
-  ['only the backup', recordFlags, true],
-  ['only the disk', backupFlags, false],
+  ['the backup and the disk', backupFlags, false],
+  ['only the backup', backupFlags, true],
+  ['only the disk', keysOnlyFlags, false],
 ] as const)('going back counts what it then drops, if %s has records', async ([, flags, wipes]) => {
   const { site, revision, request } = await mistaken(flags)
   if (wipes) site.cluster.wipeDisk('a')
@@ -69,7 +69,7 @@ test.for([
   ['a revision', back(2)],
   ['a snapshot', { from: { file: '/snapshot.db' } }],
 ] as const)('an empty machine counts the records of a topic newer than %s', async ([, request]) => {
-  const site = await Site.start(recordFlags)
+  const site = await Site.start(backupFlags)
   const [, snapshot] = [...site.cluster.bucket.objects].find(([key]) => key.endsWith('.db'))
   await site.createTopic()
   site.killAll()
@@ -81,7 +81,7 @@ test.for([
 })
 
 test('counts leave out the revisions that an earlier recovery has skipped', async () => {
-  const site = await TopicSite.open({ flags: backupFlags, names: 'a' })
+  const site = await TopicSite.open({ flags: keysOnlyFlags, names: 'a' })
   const revision = await write(site, 1)
   await write(site, 2)
   site.killAll()
@@ -141,7 +141,7 @@ test.for([true, false])('--force-new-cluster warns once (leases: %s)', async (ha
 })
 
 test('the only member loses nothing by continuing from its data, and says nothing', async () => {
-  const site = await TopicSite.open({ flags: recordFlags, names: 'a' })
+  const site = await TopicSite.open({ flags: backupFlags, names: 'a' })
   await grant(site)
   await site.append('record')
   await write(site, 1)

@@ -4,7 +4,7 @@ import { put, read } from '../scenarios/requests.js'
 import { bucketUrl, swapObjects } from '../world/bucket.js'
 import { dataDirectory } from '../world/machine.js'
 import { backupFlags, settleMs } from './site.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { keysOnlyFlags, TopicSite } from './topic-site.js'
 
 test.for([[], ['--engine=memory', '--wal-dir=/wal/member']].map((flags) => ({ flags })))(
   'machines with new names and addresses bring their partitions: $flags',
@@ -23,7 +23,7 @@ test.for([[], ['--engine=memory', '--wal-dir=/wal/member']].map((flags) => ({ fl
 )
 
 test('a survivor that is one put behind the backup keeps the put and its records', async () => {
-  const site = await TopicSite.open({ flags: backupFlags, replicas: 3 })
+  const site = await TopicSite.open({ flags: keysOnlyFlags, replicas: 3 })
   const { cluster } = site
   await site.append('one')
   await cluster.advance(2000)
@@ -51,7 +51,7 @@ test('two replicas of three need not wait for the third, and the longer log wins
 })
 
 test('the last member to join is ready only once the held partitions have their replicas', async () => {
-  const site = await TopicSite.open({ flags: recordFlags, replicas: 3 })
+  const site = await TopicSite.open({ flags: backupFlags, replicas: 3 })
   const { cluster } = site
   const awaited = (name: string) =>
     cluster.complete(cluster.machine(name).port.services.work.topics.awaitedReplicas())
@@ -87,7 +87,7 @@ test('the last member to join is ready only once the held partitions have their 
 })
 
 test('going back in time takes the earlier records from the disks, and never the later ones', async () => {
-  const site = await TopicSite.open({ flags: backupFlags })
+  const site = await TopicSite.open({ flags: keysOnlyFlags })
   const { cluster } = site
   await put(cluster, 'a', 'key', 'kept')
   await cluster.advance(2000)
@@ -152,7 +152,7 @@ test('a member that rejoins a running cluster brings its partitions', async () =
 })
 
 test('the partitions of lost machines come from the last snapshot', async () => {
-  const flags = [`--backup-directory=${bucketUrl}`, '--backup-include-records', '--backup-every=1m']
+  const flags = [`--backup-directory=${bucketUrl}`, '--backup-every=1m']
   const site = await TopicSite.open({ flags })
   await site.append('saved')
   await site.cluster.advance(130_000)
@@ -187,7 +187,7 @@ test('a second recovery from keys that still hold a partition keeps what was app
 })
 
 test('a join to a seed that has yet to start names the partitions of a topic that the seed lacks', async () => {
-  const site = await TopicSite.open({ flags: backupFlags })
+  const site = await TopicSite.open({ flags: keysOnlyFlags })
   const { cluster } = site
   await site.delete()
   await cluster.advance(settleMs)
@@ -208,7 +208,7 @@ test('a join to a seed that has yet to start names the partitions of a topic tha
 })
 
 test('a machine without replicas shows a second recovery that a held partition has resumed', async () => {
-  const site = await TopicSite.open({ flags: backupFlags, replicas: 3 })
+  const site = await TopicSite.open({ flags: keysOnlyFlags, replicas: 3 })
   const { cluster } = site
   await site.append('one')
   // Once a has every record, the partitions resume there.
@@ -233,7 +233,7 @@ test('a machine without replicas shows a second recovery that a held partition h
 })
 
 test('a plan says if the backup has records only from before a snapshot restore', async () => {
-  const site = await TopicSite.open({ flags: [...recordFlags, '--backup-every=3s'], names: 'a' })
+  const site = await TopicSite.open({ flags: [...backupFlags, '--backup-every=3s'], names: 'a' })
   await site.append('first')
   await site.cluster.advance(settleMs)
   const { cluster } = site

@@ -11,11 +11,11 @@ import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf, swapObjects } from '../world/bucket.js'
 import { backupFlags, settleMs } from './site.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { keysOnlyFlags, TopicSite } from './topic-site.js'
 
 /** Archives each record in a segment of its own. */
 async function archived(records: string[], { names = 'a', flags = [] } = {}) {
-  const site = await TopicSite.open({ flags: [...recordFlags, ...flags], names })
+  const site = await TopicSite.open({ flags: [...backupFlags, ...flags], names })
   await put(site.cluster, 'a', 'key', 'value')
   await site.cluster.advance(3000)
   await archive(site, ...records)
@@ -240,7 +240,7 @@ test('idle topics cause no requests to the backup', async () => {
     await cluster.advance(120_000)
     return cluster.bucket.requests.get('a')
   }
-  const plain = await SimulatedCluster.start({ flags: recordFlags, names: ['a'] })
+  const plain = await SimulatedCluster.start({ flags: backupFlags, names: ['a'] })
   const expected = await idleRequests(plain)
   const { cluster } = await archived(['first'])
   expect(await idleRequests(cluster)).toBeLessThanOrEqual(expected)
@@ -306,7 +306,7 @@ test('a cluster without topics needs no writer to be up to date', async () => {
 })
 
 test('the status says if the backup omits records, without a problem', async () => {
-  const site = await TopicSite.open({ flags: backupFlags, names: 'a' })
+  const site = await TopicSite.open({ flags: keysOnlyFlags, names: 'a' })
   expect(await site.problems()).toEqual([])
   expect(statusOf(site)).toMatch(/^up to date.*without topic records/)
   await site.delete()

@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest'
 import { newestSnapshot, runFileRestore } from '../archive/restore-command.js'
-import { settleMs } from './site.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { backupFlags, settleMs } from './site.js'
+import { TopicSite } from './topic-site.js'
 
 /** Returns a site that has been recovered, and c's disk from before. */
 async function recoveredSite(flags: string[]) {
@@ -32,7 +32,7 @@ test.for([
 ])(
   'a join names the records that a snapshot restore with $id cluster ID left out',
   async ({ flags, wasRestored }) => {
-    const { site, joinLosses } = await recoveredSite([...recordFlags, '--backup-every=3s'])
+    const { site, joinLosses } = await recoveredSite([...backupFlags, '--backup-every=3s'])
     const { cluster } = site
     if (wasRestored) await site.loseAll()
     await cluster.advance(settleMs)
@@ -51,7 +51,7 @@ test.for([
 )
 
 test('a join names no records that an automatic restore has kept', async () => {
-  const site = await TopicSite.open({ flags: recordFlags })
+  const site = await TopicSite.open({ flags: backupFlags })
   const { cluster } = site
   await site.append('one')
   await cluster.advance(settleMs)

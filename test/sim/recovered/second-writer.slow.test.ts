@@ -8,12 +8,12 @@ import {
 import { verify } from '../recovery/backup-restore.js'
 import { readerOf } from '../world/bucket.js'
 import { startDateMs } from '../world/environment.js'
-import { settleMs } from './site.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { backupFlags, settleMs } from './site.js'
+import { TopicSite } from './topic-site.js'
 
 /** A second writer has found no records, stored them again, and stopped. The first has gone on. */
 async function withRivalRun() {
-  const site = await TopicSite.open({ flags: recordFlags, names: 'a' })
+  const site = await TopicSite.open({ flags: backupFlags, names: 'a' })
   await site.append('first')
   await site.cluster.advance(settleMs)
   const { objects } = site.cluster.bucket

@@ -35,10 +35,7 @@ test.each([
     await cluster.advance(settleMs)
     expect(await site.problems()).toEqual([])
     if (source !== 'snapshot') {
-      expect(await site.readTopic(seed)).toEqual({
-        records: source === 'local' || !moves ? ['record'] : [],
-        replicas: 3,
-      })
+      expect(await site.readTopic(seed)).toEqual({ records: ['record'], replicas: 3 })
     }
 
     site.killAll()

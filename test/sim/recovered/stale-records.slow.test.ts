@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest'
 import * as wire from '../../../src/wire/index.js'
 import { put } from '../scenarios/requests.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { backupFlags } from './site.js'
+import { TopicSite } from './topic-site.js'
 
 async function open(names = 'a'): Promise<TopicSite> {
-  const site = await TopicSite.open({ flags: recordFlags, names })
+  const site = await TopicSite.open({ flags: backupFlags, names })
   await site.cluster.advance(3000)
   return site
 }

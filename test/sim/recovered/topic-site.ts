@@ -3,7 +3,7 @@ import * as wire from '../../../src/wire/index.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { backupFlags, Site } from './site.js'
 
-export const recordFlags = [...backupFlags, '--backup-include-records']
+export const keysOnlyFlags = [...backupFlags, '--backup-include-records=false']
 const topic = 'orders'
 
 /** A site whose topic has one partition for each member. */

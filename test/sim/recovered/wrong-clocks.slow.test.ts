@@ -4,7 +4,8 @@ import { dateByOwnClocks } from '../recovery/programs/clocks.js'
 import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { startDateMs } from '../world/environment.js'
-import { recordFlags, TopicSite } from './topic-site.js'
+import { backupFlags } from './site.js'
+import { TopicSite } from './topic-site.js'
 
 const hourMs = 3_600_000
 
@@ -12,12 +13,12 @@ class ClockSite extends TopicSite {
   errorMs = 0
 
   constructor(cluster: SimulatedCluster) {
-    super(cluster, recordFlags)
+    super(cluster, backupFlags)
   }
 
   /** Starts a sole member, whose clock nobody can overrule. */
   static async boot(errorMs: number): Promise<ClockSite> {
-    const flags = recordFlags.filter((flag) => flag !== '--restore-if-empty')
+    const flags = backupFlags.filter((flag) => flag !== '--restore-if-empty')
     const site = new ClockSite(new SimulatedCluster({ names: ['a'], flags }))
     site.names = ['a']
     site.errorMs = errorMs
@@ -151,7 +152,7 @@ test.for([1, 2, 3])(
 )
 
 test('the members overrule a clock that is ahead, and one that is behind', async () => {
-  const cluster = new SimulatedCluster({ flags: recordFlags })
+  const cluster = new SimulatedCluster({ flags: backupFlags })
   const site = new ClockSite(cluster)
   for (const name of site.names) {
     const errorMs = { a: 2 * hourMs, b: 0, c: -2 * hourMs }[name]

@@ -129,7 +129,6 @@ export class Site {
     if (this.has('auto')) flags.push('--auto-replace', '--auto-promote')
     if (!this.has('backup')) return flags
     if (this.has('auto')) flags.push('--restore-if-empty')
-    if (this.has('topics')) flags.push('--backup-include-records')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)
     flags.push(`--backup-directory=${this.backupUrl}`, '--backup-continuous')
     return [...flags, '--backup-segment-interval=1s', ...this.backup.flags]

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
 import { clusterStatus } from '../../../src/api/grpc/index.js'
 import { unbound } from '../../support/bound-store.js'
+import { TopicSite } from '../recovered/topic-site.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
+import { bucketUrl } from '../world/bucket.js'
 import { leaderFirst } from './requests.js'
 
 const directory = '/backups'
@@ -43,4 +45,19 @@ test('a follower writes the backups, another takes over when it is killed, and t
     clusterStatus({ store: unbound(store), statuses, clock }, {}),
   )
   expect(members.filter(({ backups }) => backups && backups.ageSeconds >= 0)).toHaveLength(2)
+})
+
+test('scheduled backups have a records file for as long as there are topics', async () => {
+  const flags = [`--backup-directory=${bucketUrl}`, '--backup-every=1s', '--backup-keep=1']
+  const site = await TopicSite.open({ flags, names: 'a' })
+  const { cluster } = site
+  const recordsFiles = () =>
+    [...cluster.bucket.objects.keys()].filter((key) => /records$/.test(key))
+  await site.append('first')
+  await cluster.until(() => cluster.logs('a', 'saved backup').at(-1)?.fields.records === 1)
+  expect(recordsFiles()).not.toEqual([])
+  await site.delete()
+  await cluster.advance(5000)
+  expect(recordsFiles()).toEqual([])
+  expect(await site.problems()).toEqual([])
 })

@@ -82,7 +82,8 @@ test('a lost last segment is written again', async () => {
 })
 
 test.for([0, -1])('unreadable snapshot %i is no problem beside another', async (at) => {
-  const cluster = await backedUp(['a'], [...restoring, '--backup-every=1m'])
+  const flags = [...restoring, '--backup-every=1m', '--backup-include-records=false']
+  const cluster = await backedUp(['a'], flags)
   await cluster.until(() => filesOf(cluster, '.base').length === 2, 180_000)
   const denied = filesOf(cluster, '.db').at(at)
   cluster.bucket.readError = (name) => (name === denied ? 'backup-denied' : undefined)

@@ -98,13 +98,11 @@ export function configFileText(
   const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
   const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
   const backup = `
-# Back up every change to keys, and restore the backup if all members have lost their data.
+# Back up every change, and restore the backup if all members have lost their data.
 backup-directory: ${JSON.stringify(plan.backupUrl)}
 backup-continuous: true
 restore-if-empty: true
-# If true, the backup includes topic records.
-backup-include-records: ${includesRecords}
-${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
+${includesRecords ? '' : 'backup-include-records: false\n'}${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true
 flags-override-file: true

@@ -14,6 +14,7 @@ import {
   readConfigText,
   type SettingName,
 } from '../../../member/configuration/index.js'
+import { isSettingName, settings } from '../../../member/configuration/settings/settings.js'
 import { booleanValue } from '../../../member/configuration/syntax/values.js'
 import { initialClusterOf, urlOf } from './cluster-plan.js'
 import { type Cluster, configFileName } from './folder-contents.js'
@@ -52,8 +53,8 @@ export async function updateMemberLists(
 export function siblingsIncludeRecords(directory: string, cluster: Cluster): boolean {
   const choices = readSiblings(directory, (folder) => isCurrentMember(folder, cluster)).map(
     ({ values }) =>
-      v.safeParse(booleanValue(), values.get('backup-include-records')?.text.trim()).output ===
-      true,
+      v.safeParse(booleanValue(), values.get('backup-include-records')?.text.trim()).output !==
+      false,
   )
   return choices.length === 0 || choices.includes(true)
 }
@@ -66,9 +67,11 @@ export function missingSettings(directory: string, name: string, cluster: Cluste
   const ownPath = join(directory, name, configFileName)
   const own = valuesOf(readConfigText(ownPath))
   const siblings = readSiblings(directory, (folder) => isOfCluster(folder, cluster))
+  const ownText = (setting: string) =>
+    own.get(setting)?.text ?? (isSettingName(setting) ? settings[setting].defaultText : undefined)
   return siblings.flatMap(({ path, values }) => {
     const missing = [...values]
-      .filter(([setting, { text }]) => !ownSetting.test(setting) && own.get(setting)?.text !== text)
+      .filter(([setting, { text }]) => !ownSetting.test(setting) && ownText(setting) !== text)
       .map(([setting]) => setting)
     if (missing.length === 0) return []
     return `${path} has other settings: ${missing.join(', ')}. Before you start ${name}, copy those that it needs to ${ownPath}`

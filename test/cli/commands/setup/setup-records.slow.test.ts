@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/client.js'
 import { createCluster } from '../../../support/init-cluster.js'
@@ -76,24 +76,25 @@ test.each([false, true])(
 
 test('a new member includes records unless its siblings leave them out', async () => {
   const cluster = await createCluster(['a'], {})
-  const line = 'backup-include-records: true\n'
+  const line = 'backup-include-records: false\n'
   const issue = async () => {
     await cluster.setUp(`cert member b=${cluster.host('b')}:${cluster.port}`)
     const text = readFileSync(cluster.path('b/metastore.yaml'), 'utf8')
     rmSync(cluster.path('b'), { recursive: true })
     return text
   }
+  expect(await issue()).not.toContain('include-records')
+  appendFileSync(cluster.path('a/metastore.yaml'), line)
   expect(await issue()).toContain(line)
-  const path = cluster.path('a/metastore.yaml')
-  writeFileSync(path, readFileSync(path, 'utf8').replace(line, ''))
-  expect(await issue()).toContain('backup-include-records: false')
   rmSync(cluster.path('a'), { recursive: true })
-  expect(await issue()).toContain(line)
+  expect(await issue()).not.toContain('include-records')
 })
 
 test('a new folder warns of the settings that were edited in the old one', async () => {
   const cluster = await createCluster(['a', 'b'], {})
   const issue = (member) => runLine(`cert member ${member} --dir ${cluster.path('.')}`, {})
+  // Earlier releases wrote this line, which repeats the default.
+  appendFileSync(cluster.path('a/metastore.yaml'), 'backup-include-records: true\n')
   expect(await issue('c=127.0.0.23')).toMatchObject({ code: 0, err: '' })
   appendFileSync(cluster.path('a/metastore.yaml'), 'backup-retention: 2160h\n')
   renameSync(cluster.path('a'), cluster.path('a.old'))
