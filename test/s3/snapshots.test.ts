@@ -41,14 +41,18 @@ test('save, status and restore accept URLs, and a failed save changes nothing', 
   const failing = vi.spyOn(prototype, 'put').mockImplementation(function (name, ...rest) {
     return name === 'a.db' ? Promise.reject(new Error('cut off')) : put.call(this, name, ...rest)
   })
-  const failed = await save('--include-records').finally(() => failing.mockRestore())
+  const failed = await save().finally(() => failing.mockRestore())
   expect(failed).toEqual([1, expect.stringContaining('cut off')])
   expect(await objects()).toEqual(before)
 
-  expect(await save('--include-records')).toEqual(succeeds(`1 topic to ${url}/a.db.records`))
+  expect(await save()).toEqual(succeeds(`1 topic to ${url}/a.db.records`))
   expect(await status('a.db')).toEqual(succeeds(`2 in ${url}/a.db.records (checksum valid)`))
+  const complete = await objects()
+  expect(await save('--include-records=false')).toEqual([1, expect.stringContaining('be lost')])
+  expect(await objects()).toEqual(complete)
+  await server.client.topics.delete('orders')
   expect(await save()).toEqual(succeeds(`removed ${url}/a.db.records`))
-  expect(await status('a.db')).toEqual(succeeds('records: left out'))
+  expect(await target.size('a.db.records')).toBeUndefined()
 
   await target.put('bad.db', Buffer.from('not a snapshot'))
   expect(await status('bad.db')).toEqual([1, expect.stringContaining(`${url}/bad.db: damaged`)])
@@ -66,12 +70,13 @@ test('an encrypted snapshot is saved with its records, and read only with its ke
   const key = `--backup-key-file=${keyFile}`
   const save = (...words: string[]) =>
     snapshotCommand('save', ...words, '--endpoints', server.endpoints.join())
-  expect(await save(object, key, '--include-records')).toEqual(succeeds('encrypted with key'))
+  expect(await save(object, key)).toEqual(succeeds('encrypted with key'))
   const needsKey = [1, expect.stringContaining('is encrypted; give its key')]
   expect(await snapshotCommand('status', object)).toEqual(needsKey)
   expect(await snapshotCommand('restore', object, key, `--data-dir=${folder.path}/new`)).toEqual(
     succeeds('restored 2 records'),
   )
+  await server.client.topics.delete('orders')
   expect(await save(object)).toEqual(succeeds(`removed ${object}.records`))
 
   const archive = await openTarget(`${bucket.url}/archive`, { keyFile })
@@ -100,7 +105,7 @@ test("scheduled backups have their records, and leave another cluster's alone", 
   await waitFor('a backup is verified', async () => (await verified()).length === 1)
   const [foreign] = await verified()
   {
-    await using _member = await start('a', '--backup-every=200ms', '--backup-include-records')
+    await using _member = await start('a', '--backup-every=200ms')
     await waitFor('a second backup is verified', async () => (await verified()).length > 1)
     const [, first] = await verified()
     await waitFor('it is deleted with its records and marker', async () => {

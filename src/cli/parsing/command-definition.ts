@@ -34,6 +34,11 @@ export type Parsed<Definition, Group extends string = ''> = Definition extends C
   : never
 
 export const dryRunFlag = flag('--dry-run', 'Print what would change, and change nothing')
+export const includeRecordsFlag = flag(
+  '--include-records [boolean]',
+  'With =false, leave out the topic records, which go to <file>.records',
+)
+
 export const backupKeyFlag = flag(
   '--backup-key-file <path>',
   'age identity file for an encrypted backup, or "" for an unencrypted one (default: the member\'s setting, or $METASTORE_BACKUP_KEY_FILE)',

@@ -1,4 +1,4 @@
-import { clientFlags } from './command-definition.js'
+import { clientFlags, includeRecordsFlag } from './command-definition.js'
 
 /** etcdctl's flags for the output format, which `--json` replaces. */
 export const outputFlags: readonly string[] = ['-w', '--write-out', '--hex']
@@ -65,9 +65,13 @@ function withExplicitValues(words: readonly string[]): string[] {
     if (clientFlagOf(previous)?.required && /^-[^-]/.test(word)) {
       explicit[explicit.length - 1] = `${previous}=${word}`
     } else if (/^-d(=|$)/.test(word)) explicit.push(`--discovery-srv${word.slice(2)}`)
-    else explicit.push(clientFlagOf(word)?.optional ? `${word}=true` : word)
+    else explicit.push(takesBoolean(word) ? `${word}=true` : word)
   }
   return explicit
+}
+
+function takesBoolean(word: string): boolean {
+  return word === includeRecordsFlag.long || clientFlagOf(word)?.optional === true
 }
 
 function clientFlagOf(word: string) {

@@ -6,6 +6,7 @@ import {
   clientFlags,
   connectionFlags,
   dryRunFlag,
+  includeRecordsFlag,
   type Parsed,
   resultJsonFlag,
 } from './command-definition.js'
@@ -78,7 +79,7 @@ const snapshot = {
         'Uses the first endpoint that passes a linearizable read. Authentication requires the root role.',
       operands: [file],
       flags: [
-        flag('--include-records', 'Also save topic records, in <file>.records'),
+        includeRecordsFlag,
         flag('--allow-stale', 'If no endpoint has a quorum, save what the first one has'),
         backupKeyFlag,
         dryRunFlag,

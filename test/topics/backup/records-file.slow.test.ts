@@ -82,13 +82,11 @@ test('format 1 is restored with its offsets, timestamps and producers', async ()
   expect(await client.append('orders', 1, 'first')).toBe(0)
 
   const again = `${folder.path}/again.db`
-  const save = (...flags: string[]) =>
-    snapshotCommand('save', again, '--endpoints', server.endpoints.join(), ...flags)
-  expect(await save('--include-records')).toEqual([0, expect.stringContaining('saved 3 records')])
+  expect(await snapshotCommand('save', again, '--endpoints', server.endpoints.join())).toEqual([
+    0,
+    expect.stringContaining('saved 3 records'),
+  ])
   expect((await savedPartitions(again))[0]).toEqual((await savedPartitions(file))[0])
-
-  expect(await save()).toEqual([0, expect.stringMatching(/1 topic are left out.*\n.*removed/)])
-  expect((await snapshotCommand('status', again))[1]).toContain('records: left out')
 })
 
 test('every truncation, changed byte and missing frame is detected', async () => {
@@ -286,7 +284,7 @@ test('scheduled backups prune records with their snapshot, but keep the last com
   expect(backups.isBackupFailing).toBe(false)
   configuration.includesRecords = false
   expect(await next()).toEqual(['5.db'])
-  expect(lines.at(-1)?.message).toContain('topic records are left out')
+  expect(lines.at(-1)?.message).toBe('saved backup')
   await backups.close()
 })
 

@@ -57,7 +57,7 @@ test('records from every broker are restored into clusters of other sizes', asyn
     await client.create('triple', 1, 3)
     for (const partition of [0, 1, 2]) await client.append('single', partition, `p${partition}`)
     for (const record of large) await client.append('triple', 0, record)
-    const flags = ['--endpoints', cluster.members.endpoints[1] ?? '', '--include-records']
+    const flags = ['--endpoints', cluster.members.endpoints[1] ?? '']
     expect(await snapshotCommand('save', file, ...flags)).toEqual([
       0,
       expect.stringContaining('saved 6 records in 2 topics'),
@@ -93,7 +93,12 @@ test('a member that is restored without records under its old ID has lost nothin
     using client = new TopicsClient(server.endpoints[0] ?? '')
     await client.create('orders', 1, 1)
     await client.append('orders', 0, 'left out')
-    await snapshotCommand('save', file, '--endpoints', server.endpoints.join())
+    await snapshotCommand(
+      'save',
+      file,
+      `--endpoints=${server.endpoints}`,
+      '--include-records=false',
+    )
   }
   await rm(dataDirectory, { recursive: true })
   await snapshotCommand('restore', file, '--data-dir', dataDirectory)
@@ -118,13 +123,7 @@ test('exporting records requires the root role', async () => {
   })
   const request = ExportRecordsRequest.create({ topic: 'orders' })
   await expect(ann.call(TopicsService.exportRecords, request)).rejects.toThrow('permission denied')
-  const flags = [
-    '--endpoints',
-    server.endpoints.join(),
-    '--user',
-    'root:secret',
-    '--include-records',
-  ]
+  const flags = ['--endpoints', server.endpoints.join(), '--user', 'root:secret']
   expect(await snapshotCommand('save', `${folder.path}/backup.db`, ...flags)).toEqual([
     0,
     expect.stringContaining('saved 0 records in 1 topic'),

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import * as v from 'valibot'
 import {
   type BackupKeys,
   encrypt,
@@ -11,9 +12,16 @@ import {
 } from '../../../archive/target/index.js'
 import { type FileSystem, systemFileSystem } from '../../../base/disk/file-system.js'
 import { memberFileSystem } from '../../../base/disk/inherit-owner.js'
-import { hasCode, MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import { quote } from '../../../base/encoding/quoting.js'
+import {
+  configurationError,
+  hasCode,
+  MetastoreError,
+  messageOf,
+} from '../../../base/errors/errors.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
 import { connectStore, readSnapshot } from '../../../client/index.js'
+import { booleanValue } from '../../../member/configuration/syntax/values.js'
 import {
   type ExportRecords,
   recordsPathOf,
@@ -58,11 +66,10 @@ export async function saveSnapshot(
   const keyFile = keyFileOf(command.flags, process)
   const keys = await keysForFolder(path, keyFile)
   const key = keys && { keyId: keys.ids[0], keyFile }
+  const includesRecords = readIncludeRecords(command.flags['include-records'])
   if (command.flags['dry-run']) return printPreview(await previewSave(path, key), command, process)
   const signal = stopSignal(process)
-  const store = command.flags['include-records']
-    ? connectStore(endpoints, { timeoutMs, ...options })
-    : undefined
+  const store = includesRecords ? connectStore(endpoints, { timeoutMs, ...options }) : undefined
   let records = 0
   const exportRecords: ExportRecords | undefined =
     store &&
@@ -73,13 +80,23 @@ export async function saveSnapshot(
       progress.show(`saving: ${counted(records, 'record')}`)
       return page
     })
-  const onStale = () => printProblem(process.stderr, staleWarning)
+  let isStale = false
+  const onStale = () => {
+    isStale = true
+    printProblem(process.stderr, staleWarning)
+  }
+  let recordsError: unknown
   const stale = command.flags['allow-stale'] && { onStale }
   const source: Omit<SaveBackupOptions, 'files' | 'path'> = {
     responses: readSnapshot(endpoints, { ...options, ...stale }, signal),
     onProgress: (writtenBytes: number, totalBytes: number) =>
       progress.showBytes(writtenBytes, totalBytes),
     exportRecords,
+    beforeKeysOnly: async (error) => {
+      signal.throwIfAborted()
+      await protectRecords(path, error)
+      recordsError = error
+    },
     isRecords,
     encryption: keys && {
       encrypt: (chunks) => encrypt(keys, chunks),
@@ -98,6 +115,26 @@ export async function saveSnapshot(
   })
   printResult(saved, path, key, process, command.flags.json)
   printWarnings(saved, path, process)
+  if (recordsError === undefined) return
+  const problem = `${messageOf(recordsError)}; ${path} has the keys, but no topic records`
+  // --allow-stale asks for whatever a member without a quorum can give.
+  if (!isStale) throw new MetastoreError('backup-failed', problem, { cause: recordsError })
+  printProblem(process.stderr, problem)
+}
+
+function readIncludeRecords(text = 'true'): boolean {
+  const { success, output } = v.safeParse(booleanValue(), text)
+  if (success) return output
+  throw configurationError(`--include-records: must be true or false, not ${quote(text)}`)
+}
+
+/** A snapshot that lacks its records must not replace one that has them. */
+async function protectRecords(path: string, cause: unknown): Promise<void> {
+  const recordsPath = recordsPathOf(path)
+  if (!(await existsAt(recordsPath))) return
+  const reason = cause === undefined ? '' : `${messageOf(cause)}; `
+  const message = `${reason}nothing was saved, because the records in ${recordsPath} would be lost; to save only the keys, use another file name`
+  throw new MetastoreError('backup-failed', message, { cause })
 }
 
 /** An archive is encrypted as a whole or not at all, so a snapshot that is saved into one gets its key. */
@@ -168,12 +205,6 @@ function printResult(
 }
 
 function printWarnings(saved: SavedBackup, path: string, { stderr }: CommandProcess): void {
-  if (saved.records === undefined && saved.topics > 0) {
-    printProblem(
-      stderr,
-      `the records of ${counted(saved.topics, 'topic')} are left out; add --include-records to save them`,
-    )
-  }
   for (const name of saved.deletedTopics) {
     printProblem(
       stderr,

@@ -213,9 +213,7 @@ test('save encrypts the snapshot and its records, and writes no plaintext on the
   })
   expect(await run(`${save} --dry-run`, admin())).toMatchObject(prints('an encrypted snapshot'))
   expect(await run(save, admin('lost.key'))).toMatchObject(fails('cannot read the backup key'))
-  expect(await run(`${save} --include-records`, admin('both.key'))).toMatchObject(
-    prints('encrypted with key'),
-  )
+  expect(await run(save, admin('both.key'))).toMatchObject(prints('encrypted with key'))
   expect(written.match(/age-encryption|orders|three/g)).toEqual(Array(2).fill('age-encryption'))
   expect(await run('snapshot restore @a.db --data-dir @copy', admin('new.key'))).toMatchObject(
     prints('restored 2 records'),
@@ -224,8 +222,9 @@ test('save encrypts the snapshot and its records, and writes no plaintext on the
   await writeFile(at('cut.db'), (await readFile(at('a.db'))).subarray(0, -1))
   expect(await run('snapshot status @cut.db', admin('new.key'))).toMatchObject(fails('damaged'))
 
+  await server.client.topics.delete('orders')
   expect((await run(`${save} --backup-key-file=`, admin())).err).toContain('removed')
-  expect(await run('snapshot status @a.db')).toMatchObject(prints('records: left out'))
+  expect(await run('snapshot status @a.db')).toMatchObject(prints('checksum: valid'))
 })
 
 test('save does not mix modes or keys in an archive', async () => {
