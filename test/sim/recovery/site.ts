@@ -129,6 +129,8 @@ export class Site {
     if (this.has('auto')) flags.push('--auto-replace', '--auto-promote')
     if (!this.has('backup')) return flags
     if (this.has('auto')) flags.push('--restore-if-empty')
+    // The pinned scenarios without topics depend on the timing of a backup without records.
+    if (!this.has('topics')) flags.push('--backup-include-records=false')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)
     flags.push(`--backup-directory=${this.backupUrl}`, '--backup-continuous')
     return [...flags, '--backup-segment-interval=1s', ...this.backup.flags]
