@@ -56,6 +56,10 @@ export const commandRemedies = {
     commands: () => ['--force'],
     text: ([force]) => `add ${force} to roll back those changes too`,
   }),
+  'force-rollback-to-nothing': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `Nothing was written; if you mean to delete, add ${force}`,
+  }),
   'force-undo': destructive({
     commands: () => ['--force'],
     text: ([force]) => `add ${force} to overwrite the later changes`,

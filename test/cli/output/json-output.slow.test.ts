@@ -27,7 +27,7 @@ test('import and rollback', async () => {
       { ...file, line: `${file.line} --dry-run` },
       file,
       'rollback "" --to 1 --dry-run',
-      'rollback a/ --to 1 --yes',
+      'rollback a/ --to 1 --yes --force',
       'rollback a/ --to 1 --yes',
     ),
   ).toEqual([

@@ -160,6 +160,18 @@ test('rollback warns if nothing existed at the target', async () => {
   expect((await run('rollback a/ --to 5 --dry-run')).err).toBe('')
 })
 
+test('rollback --yes deletes everything only with --force', async () => {
+  const { run, values } = await start()
+  const before = await values()
+  for (const words of ['a/ --to 2020-01-01', 'a/port --exact --to 1', 'a/ --to 1 --dry-run'])
+    expect(await run(`rollback ${words} --yes`)).toMatchObject({ code: 1 })
+  const { err } = await run('rollback a/ --to 1 --yes --json')
+  expect(await values()).toBe(before)
+  const [force] = remedyIn(err, 'force-rollback-to-nothing').flag('--force')
+  expect(await run(`rollback a/ --to 1 --yes ${force}`)).toMatchObject({ code: 0, err: '' })
+  expect(await values()).toBe('')
+})
+
 test('rollback --force succeeds although a key changes after every preview', async () => {
   const { run, values } = await start()
   const after = (words: string) => ({ read: () => run(words).then(() => 'y\n'), isTTY: true })

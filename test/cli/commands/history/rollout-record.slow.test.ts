@@ -21,14 +21,15 @@ async function output(line) {
   return result.out + result.err
 }
 
-test.each(['import - --prefix shop/ --prune', 'rollback shop/ --to 1 --yes', 'undo 3 --yes'])(
-  '%s skips the rollout record',
-  async (line) => {
-    expect(await output(`${line} --dry-run`)).toContain(`! ${record} is skipped: rollout record`)
-    expect(await output(line)).toContain('1 rollout record')
-    expect(await output(`get ${record}`)).toContain('bookkeeping')
-  },
-)
+test.each([
+  'import - --prefix shop/ --prune',
+  'rollback shop/ --to 1 --yes --force',
+  'undo 3 --yes',
+])('%s skips the rollout record', async (line) => {
+  expect(await output(`${line} --dry-run`)).toContain(`! ${record} is skipped: rollout record`)
+  expect(await output(line)).toContain('1 rollout record')
+  expect(await output(`get ${record}`)).toContain('bookkeeping')
+})
 
 test('the rollout record is no drift, breaks no schema and is in no exported file', async () => {
   await using folder = await temporaryFolder('record')

@@ -38,7 +38,7 @@ test.each([false, true])(
     await run('topic create later')
     expect(await consume(3)).toEqual(['one', 'two', 'newer'])
     await run('put __consumers/note 1')
-    expect(await run('rollback __consumers/ --to 1 --yes')).toContain(
+    expect(await run('rollback __consumers/ --to 1 --yes --force')).toContain(
       '1 consumer offset key skipped',
     )
     await waitFor('the backup', async () => /up to date/.test(await run('status')))
