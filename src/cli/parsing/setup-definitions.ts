@@ -48,7 +48,12 @@ const cert = {
       name: 'member',
       summary: 'Write the folder for a new or replacement member',
       operands: [['<member>', 'Member as NAME=HOST or NAME=HOST:PORT']],
-      flags: [sanFlag, ...sharedFlags],
+      details: "It gets the settings of the members' folders, and fails if those differ.",
+      flags: [
+        flag('--like <folder>', "Take the settings from this member's folder alone, such as b.old"),
+        sanFlag,
+        ...sharedFlags,
+      ],
     },
     {
       name: 'forget',

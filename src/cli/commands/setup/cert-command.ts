@@ -18,12 +18,19 @@ import {
   urlOf,
   withMember,
 } from './cluster-plan.js'
-import { clientIdentity, envScript, identityFiles, memberFolder } from './folder-contents.js'
+import {
+  clientIdentity,
+  configFileName,
+  envScript,
+  identityFiles,
+  memberFolder,
+} from './folder-contents.js'
 import { describeMember, startCommand } from './init-command.js'
 import { markAddedLater } from './later-members.js'
-import { missingSettings, siblingsIncludeRecords, updateMemberLists } from './member-lists.js'
+import { siblingFiles, updateMemberLists } from './member-lists.js'
 import { createEntries } from './new-files.js'
 import { issueDuringRotation, readNextCas } from './next-cas.js'
+import { withSharedSettings } from './shared-settings.js'
 import { dateOf, parseDays, validityFor } from './validity.js'
 
 type Issuing = Subcommand<'cert member' | 'cert client' | 'cert browser'>
@@ -63,17 +70,16 @@ export async function issueMember(
   const member = { ...given, sans: sans.length > 0 ? sans : (known?.sans ?? []) }
   const plan = withMember(before, member)
   const backupKey = await readBackupKey(directory)
-  const includesRecords = siblingsIncludeRecords(directory, cluster)
-  const folder = await memberFolder(
-    { ...cluster, plan, backupKey, includesRecords },
-    member,
-    validity,
-  )
-  await createEntries(directory, new Map([[member.name, folder]]))
+  const { like } = command.flags
+  const siblings = like
+    ? [resolve(directory, like, configFileName)]
+    : siblingFiles(directory, cluster)
+  const folder = await memberFolder({ ...cluster, plan, backupKey }, member, validity)
+  const { text, copied } = withSharedSettings(folder[configFileName] ?? '', siblings)
+  await createEntries(directory, new Map([[member.name, { ...folder, [configFileName]: text }]]))
   await updatePlan(directory, before, plan)
   const { updated, warnings } = await updateMemberLists(directory, { ...cluster, plan })
   if (!known) warnings.push(...(await markAddedLater(directory, member.name, updated)))
-  warnings.push(...missingSettings(directory, member.name, cluster))
   for (const warning of warnings) printProblem(process.stderr, `warning: ${warning}`)
 
   const result = { ...describeMember(directory, member), expires: validity.notAfter, updated }
@@ -88,6 +94,7 @@ export async function issueMember(
         `  ${start}`,
       ]
   const notes = updated.map((path) => `Updated initial-cluster in ${path}.`)
+  if (copied.length > 0) notes.unshift(`As in ${siblings[0]}: ${copied.join(', ')}.`)
   await report(command, process, result, [...notes, ...nextSteps])
 }
 

@@ -16,8 +16,6 @@ export interface Cluster {
   readonly peerCa: Identity
   /** The text of the key file, if backups are encrypted. */
   readonly backupKey?: string | undefined
-  /** Whether backups include topic records. Default: true. */
-  readonly includesRecords?: boolean
 }
 
 export const configFileName = 'metastore.yaml'
@@ -49,7 +47,7 @@ export async function createCas(label: string, nowMs: number): Promise<Omit<Clus
 }
 
 export async function memberFolder(
-  { plan, ca, peerCa, backupKey, includesRecords = true }: Cluster,
+  { plan, ca, peerCa, backupKey }: Cluster,
   member: PlannedMember,
   validity: Validity,
 ): Promise<Folder> {
@@ -72,7 +70,6 @@ export async function memberFolder(
   return {
     [configFileName]: configFileText(plan, member, {
       encryptsBackups: backupKey !== undefined,
-      includesRecords,
     }),
     'ca.crt': ca.cert,
     'peer-ca.crt': peerCa.cert,
@@ -93,7 +90,7 @@ export function clientIdentity(
 export function configFileText(
   plan: ClusterPlan,
   member: PlannedMember,
-  { encryptsBackups = false, includesRecords = true } = {},
+  { encryptsBackups = false } = {},
 ): string {
   const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
   const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
@@ -102,7 +99,7 @@ export function configFileText(
 backup-directory: ${JSON.stringify(plan.backupUrl)}
 backup-continuous: true
 restore-if-empty: true
-${includesRecords ? '' : 'backup-include-records: false\n'}${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
+${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true
 flags-override-file: true

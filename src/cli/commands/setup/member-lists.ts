@@ -1,11 +1,10 @@
-// Keeps `initial-cluster` current in the configuration files of a cluster's folders, and reads what
-// a new folder must have in common with them.
+// Keeps `initial-cluster` current in the configuration files of a cluster's folders, and finds those
+// that a new folder takes its settings from.
 
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import * as v from 'valibot'
 import { publishFile } from '../../../base/disk/publish-file.js'
 import { decodeText, encodingOf } from '../../../base/encoding/text-decoding.js'
 import { messageOf } from '../../../base/errors/errors.js'
@@ -14,8 +13,6 @@ import {
   readConfigText,
   type SettingName,
 } from '../../../member/configuration/index.js'
-import { isSettingName, settings } from '../../../member/configuration/settings/settings.js'
-import { booleanValue } from '../../../member/configuration/syntax/values.js'
 import { initialClusterOf, urlOf } from './cluster-plan.js'
 import { type Cluster, configFileName } from './folder-contents.js'
 import { readCertificates, visibleEntries } from './issued-files.js'
@@ -46,52 +43,20 @@ export async function updateMemberLists(
   return { updated, warnings }
 }
 
-/**
- * Whether a new member should back up topic records. Any member may come to write the backup, so it
- * follows the other folders. If they disagree or none is here, it does.
- */
-export function siblingsIncludeRecords(directory: string, cluster: Cluster): boolean {
-  const choices = readSiblings(directory, (folder) => isCurrentMember(folder, cluster)).map(
-    ({ values }) =>
-      v.safeParse(booleanValue(), values.get('backup-include-records')?.text.trim()).output !==
-      false,
-  )
-  return choices.length === 0 || choices.includes(true)
-}
-
-/** Settings that differ between members anyway. */
-const ownSetting = /^(name|data-dir|initial-.*|.*-urls)$/
-
-/** Warns of settings that a new folder lacks. A shorter retention would delete backups or history. */
-export function missingSettings(directory: string, name: string, cluster: Cluster): string[] {
-  const ownPath = join(directory, name, configFileName)
-  const own = valuesOf(readConfigText(ownPath))
-  const siblings = readSiblings(directory, (folder) => isOfCluster(folder, cluster))
-  const ownText = (setting: string) =>
-    own.get(setting)?.text ?? (isSettingName(setting) ? settings[setting].defaultText : undefined)
-  return siblings.flatMap(({ path, values }) => {
-    const missing = [...values]
-      .filter(([setting, { text }]) => !ownSetting.test(setting) && ownText(setting) !== text)
-      .map(([setting]) => setting)
-    if (missing.length === 0) return []
-    return `${path} has other settings: ${missing.join(', ')}. Before you start ${name}, copy those that it needs to ${ownPath}`
-  })
-}
-
-function readSiblings(
-  directory: string,
-  isSibling: (folder: string) => boolean,
-): { path: string; values: ReturnType<typeof valuesOf> }[] {
-  return visibleEntries(directory).flatMap((entry) => {
-    try {
-      if (!isSibling(join(directory, entry))) return []
+/** Returns the configuration files of the current members or, if none is here, of earlier ones. */
+export function siblingFiles(directory: string, cluster: Cluster): string[] {
+  const filesWhere = (isSibling: typeof isOfCluster): string[] =>
+    visibleEntries(directory).flatMap((entry) => {
       const path = join(directory, entry, configFileName)
-      return { path, values: valuesOf(readConfigText(path)) }
-    } catch {
-      // It is no member's folder, or one that updateMemberLists reports.
-      return []
-    }
-  })
+      try {
+        return existsSync(path) && isSibling(join(directory, entry), cluster) ? path : []
+      } catch {
+        // It is no member's folder, or one that updateMemberLists reports.
+        return []
+      }
+    })
+  const current = filesWhere(isCurrentMember)
+  return current.length > 0 ? current : filesWhere(isOfCluster)
 }
 
 /** The token is no proof, because a restore changes it. */

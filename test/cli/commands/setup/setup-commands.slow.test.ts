@@ -334,6 +334,7 @@ test('a new folder for a known member asks for no edits, also after the members 
 
 test('a plan of format 1 is read whole', async () => {
   await succeed('init a=h')
+  remove('a')
   writeFileSync(
     pathOf('admin/cluster.json'),
     '{"version":1,"token":"0123456789abcdef","members":[{"name":"x","host":"x.test","port":3379,"sans":["own.test"]},{"name":"y","host":"::1","port":2379,"sans":[]}],"hasInitialMembers":true,"sans":["all.test"],"backupUrl":"s3://bucket/p"}',

@@ -1,5 +1,13 @@
-import { appendFileSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import {
+  appendFileSync,
+  existsSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { connect } from '../../../../src/client.js'
 import { createCluster } from '../../../support/init-cluster.js'
 import { restoreArchive } from '../../../support/restore-archive.js'
@@ -90,15 +98,47 @@ test('a new member includes records unless its siblings leave them out', async (
   expect(await issue()).not.toContain('include-records')
 })
 
-test('a new folder warns of the settings that were edited in the old one', async () => {
+test('a new folder gets the edits that the others share, but none for one member or start', async () => {
   const cluster = await createCluster(['a', 'b'], {})
-  const issue = (member) => runLine(`cert member ${member} --dir ${cluster.path('.')}`, {})
-  // Earlier releases wrote this line, which repeats the default.
-  appendFileSync(cluster.path('a/metastore.yaml'), 'backup-include-records: true\n')
-  expect(await issue('c=127.0.0.23')).toMatchObject({ code: 0, err: '' })
+  const fileOf = (name) => cluster.path(`${name}/metastore.yaml`)
+  for (const name of 'ab') {
+    const text = readFileSync(fileOf(name), 'utf8')
+      .replace('auto-compaction-retention: 168h\n', '')
+      .replace(/backup-directory: .*/, 'backup-directory: s3://bucket/new')
+      .replace('  key-file: peer.key\n', '$&  crl-file: /etc/peers.crl\n')
+    writeFileSync(fileOf(name), `${text}backup-retention: 1h\nbackup-retention: 2160h\n`)
+  }
+  // Earlier releases wrote the second line, which repeats the default.
+  appendFileSync(fileOf('a'), 'force-new-cluster: true\nbackup-include-records: true\n')
+  const { code, out, err } = await runLine(
+    `cert member c=127.0.0.23 --dir ${cluster.path('.')}`,
+    {},
+  )
+  expect([code, err]).toEqual([0, ''])
+  expect(out).toContain('backup-retention')
+  const text = readFileSync(fileOf('c'), 'utf8')
+  expect(text).not.toMatch(/auto-compaction-retention|force-new-cluster/)
+  expect(parse(text)).toMatchObject({
+    name: 'c',
+    'restore-if-empty': true,
+    'backup-retention': '2160h',
+    'backup-directory': 's3://bucket/new',
+    'peer-transport-security': { 'key-file': 'peer.key', 'crl-file': '/etc/peers.crl' },
+  })
+})
+
+test('no folder is written while the others differ, unless one is named', async () => {
+  const cluster = await createCluster(['a', 'b'], {})
+  const issue = (words) => runLine(`cert member ${words} --dir ${cluster.path('.')}`, {})
   appendFileSync(cluster.path('a/metastore.yaml'), 'backup-retention: 2160h\n')
   renameSync(cluster.path('a'), cluster.path('a.old'))
   const { code, err } = await issue('a=127.0.0.21')
-  expect(code).toBe(0)
-  expect(err).toContain('a.old/metastore.yaml has other settings: backup-retention.')
+  expect([code, existsSync(cluster.path('a'))]).toEqual([1, false])
+  expect(err).toMatch(/a.old.* differ in backup-retention; .* --like/)
+  expect(await issue('a=127.0.0.21 --like a.old')).toMatchObject({ code: 0, err: '' })
+  expect(readFileSync(cluster.path('a/metastore.yaml'), 'utf8')).toContain('retention: 2160h')
+  // The folder for the earlier address no longer counts.
+  for (const name of 'ab')
+    appendFileSync(cluster.path(`${name}/metastore.yaml`), 'backup-retention: 9h\n')
+  expect(await issue('c=127.0.0.23')).toMatchObject({ code: 0, err: '' })
 })
