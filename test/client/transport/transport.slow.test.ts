@@ -116,7 +116,7 @@ describe('the network transport', () => {
     await expect(lost.get('key')).rejects.toMatchObject({
       code: 'unreachable',
       message: expect.stringContaining(
-        `cannot reach ${missing}: connect ENOENT ${missing}; if no server`,
+        `cannot reach ${missing}: connect ENOENT ${missing}; restart that server`,
       ),
     })
   })

@@ -37,7 +37,8 @@ function acceptLoss(topic: SimulatedTopic, via: bigint, partition = 0) {
 
 async function expectHealed(topic: SimulatedTopic, via: bigint, records: string[], count: number) {
   expect(await topic.read(via)).toEqual(records)
-  expect(await topic.append('after', via)).toBe(records.length)
+  // An election can follow the restart, and only an append with a producer ID is repeated after one.
+  expect(await topic.append('after', via, { producerId: 9n })).toBe(records.length)
   await topic.clock.advance(30_000)
   const replicas = topic.hosts.map((id) => topic.status(id))
   const healed = { condition: 'healthy', endOffset: records.length + 1 }
