@@ -151,7 +151,7 @@ const mirror = {
   summary: 'Copy a running etcd or metastore cluster to another one',
   details:
     'Copies all keys, then replicates changes until interrupted. The destination assigns its own ' +
-    'revisions. Leases are not copied: a leased key is deleted when the source deletes it.',
+    'revisions. Copies of leased keys expire after the mirror stops.',
   flags: [
     flag('--from <urls>', 'Source endpoints, all in one cluster (required)'),
     flag('--to <urls>', 'Destination endpoints (default: 127.0.0.1:2379)'),
