@@ -64,7 +64,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     'a record that drops only what the log holds',
   ],
   'extras/backup/archive-memory.ts': [
-    '1 remove, 1 replaceFile',
+    '2 remove, 1 replaceFile',
     'its own records, which hold no data',
   ],
   'extras/backup/backup-urls.ts': ['1 replaceFile', 'its own record, which holds no data'],

@@ -29,7 +29,7 @@ import {
 } from '../../output/recovery-printing.js'
 import { printResult } from '../../output/result.js'
 import { pointOf } from '../../parsing/request-flags.js'
-import { serverFlags } from '../../parsing/server-flags.js'
+import { serverFlagsIn } from '../../parsing/server-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { confirm } from '../shared/prompts.js'
@@ -46,10 +46,7 @@ export async function runRecover(
   const { flags } = command
   if (flags.json && !flags.yes && !flags['dry-run'])
     throw configurationError('recover: --json requires --yes or --dry-run')
-  const given = Object.entries(flags).filter(
-    (each): each is [string, string] =>
-      typeof each[1] === 'string' && serverFlags.some((flag) => flag.name() === each[0]),
-  )
+  const given = serverFlagsIn(flags)
   const read = (entries: [string, string][]) =>
     readConfiguration({
       flags: new Map(entries),
