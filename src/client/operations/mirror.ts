@@ -233,7 +233,7 @@ export class Mirror {
     const { kvs } = await destination.range({ ...range, limit: 1, keysOnly: true }, { signal })
     if (kvs[0] !== undefined && !mayOverwrite) {
       throw configurationError(
-        `the destination already has keys, such as ${excerpt(kvs[0].key.toString())}; pass --overwrite to replace them`,
+        `the destination already has keys, such as ${excerpt(kvs[0].key.toString())}. --overwrite replaces them, and deletes those that the source lacks, so preview it with --dry-run: after a restore of the source, they may be the only copy`,
       )
     }
   }

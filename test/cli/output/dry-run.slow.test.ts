@@ -102,7 +102,7 @@ const failures = [
   ['accept backup-not-current --backup-directory ~', 'has no continuous backup'],
   ['accept backup-not-current', '--config-file or --backup-directory'],
   ['accept no-quorum', 'cannot be accepted'],
-  ['mirror', 'pass --overwrite'],
+  ['mirror', '--overwrite replaces them'],
   ['member remove a', 'is the only voter'],
   ['compact 1000', 'future revision'],
 ] as const
