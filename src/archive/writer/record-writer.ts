@@ -101,7 +101,8 @@ export class RecordWriter {
       clock,
       signal: this.#draining,
       run: () => this.#merge(),
-      pauseMs: () => merge?.graceMs,
+      // A job without a pause would never yield.
+      pauseMs: () => merge && Math.max(merge.graceMs, merge.intervalMs),
       onError: (error) => this.#warnings.warn('failed to merge record segments', { error }),
     })
   }
