@@ -71,7 +71,7 @@ export class CurrentKeeper {
     if (!isHeld || hasPaused || atMs - this.#contestedMs < contestMs) this.#mayHaveOffers = true
     if (!isHeld) await this.#confirm?.()
     this.#isUnchallenged = isHeld && (await this.#findsNoSeed(signal))
-    if (isHeld && record.isContested) return true
+    if (record?.handover === 'open' || (isHeld && record.isContested)) return true
     if (isHeld) this.#saw(record, last?.timelines ?? [])
     return record === undefined || last === undefined || record.timeline !== last.record.timeline
   }
@@ -79,10 +79,12 @@ export class CurrentKeeper {
   /** Makes the timeline current if it may. Call after {@link look}. Returns whether it has changed the archive. */
   async settle(catalogue: Catalogue, signal?: AbortSignal): Promise<boolean> {
     const own = restorableTimeline(catalogue, this.#timeline)
-    const { timeline, isContested } = catalogue.current ?? {}
+    const { timeline, isContested, handover } = catalogue.current ?? {}
     // A record that has changed since needs another look, which asks whether the cluster was replaced.
     const isLookedAt =
-      timeline === this.#looked?.timeline && isContested === this.#looked?.isContested
+      timeline === this.#looked?.timeline &&
+      isContested === this.#looked?.isContested &&
+      handover === this.#looked?.handover
     if (own === undefined || !isLookedAt) return false
     const record = nextRecord(catalogue, own, this.#last?.timelines ?? [])
     const hasChanged = record !== catalogue.current

@@ -30,12 +30,18 @@ export function nextRecord(
 ): CurrentRecord {
   const { timelines, current } = catalogue
   const timeline = unforkedId(own)
+  const taken = { timeline, passedOver: timelines.map(unforkedId).filter((id) => id !== timeline) }
+  // An operator gives up only the timelines that the writer has reported.
+  const rivals = rivalsOf(catalogue, own)
+  const hasSeenRivals = rivals.every((each) => seen.includes(unforkedId(each)))
+  if (current?.handover === 'open') {
+    if (hasSeenRivals) return taken
+    return nextRecord({ timelines, current: { ...current, handover: 'declined' } }, own, seen)
+  }
   if (current?.timeline === timeline)
     return current.isContested ? { timeline, passedOver: current.passedOver } : current
-  // Deleting the record is how an operator gives up the timelines that the writer has reported.
-  const givenUp = current === undefined ? seen : []
-  if (rivalsOf(catalogue, own).every((each) => givenUp.includes(unforkedId(each))))
-    return { timeline, passedOver: timelines.map(unforkedId).filter((id) => id !== timeline) }
+  // A deleted record counts as an open handover.
+  if (current === undefined ? hasSeenRivals : rivals.length === 0) return taken
   // A record without a timeline changes no restore, but gives the operator a file to delete.
   if (current === undefined) return { passedOver: [] }
   const holder = timelines.find((each) => unforkedId(each) === current.timeline)

@@ -15,6 +15,7 @@ import {
 import { CurrentKeeper, restorableTimeline, rivalsOf } from '../../../src/archive/writer/index.js'
 import { recordLineage } from '../../../src/archive/writer/record-lineage.js'
 import { chooseStartingPoint } from '../../../src/archive/writer/starting-point.js'
+import { chooseRunningTimeline } from '../../../src/extras/backup/choose-timeline.js'
 import { readArchive } from '../../../src/extras/backup/read-archive.js'
 import { recordParent } from '../../../src/extras/backup/restore/restore-parent.js'
 import { hourMs, id, position, SampleArchive } from '../format/sample-archive.js'
@@ -118,6 +119,59 @@ test.each(others)(
     expect([await second(), await archive.found()]).toEqual([undefined, '2'])
   },
 )
+
+/** Runs `accept`. Each of its pauses runs `meanwhile`. */
+function accept(archive: Archive, meanwhile: () => Promise<unknown>, options = {}) {
+  let nowMs = 0
+  const clock = {
+    nowMs: () => nowMs,
+    schedule(ms: number, fire: () => void) {
+      nowMs += 20 * ms
+      void meanwhile().then(fire)
+      return { cancel() {} }
+    },
+  }
+  return chooseRunningTimeline(archive, clock as never, options)
+}
+
+test.each(['1', '2'])('accept chooses the running timeline %s', async (running) => {
+  const { archive, first, second } = await withSecond('copied')
+  await second()
+  await first()
+  const writer = running === '1' ? first : second
+  expect(await accept(archive, writer)).toMatchObject({ id: id(running) })
+  expect([await writer(), await archive.found()]).toEqual([undefined, running])
+  expect(await accept(archive, writer), 'again').toMatchObject({ id: id(running) })
+})
+
+test('accept leaves the choice as it was if it is killed, times out or is declined', async () => {
+  const { archive, first, second } = await withSecond('copied')
+  await second()
+  await first()
+  await accept(archive, first)
+  const before = await readCurrent(archive)
+  const killed = new Archive()
+  const copy = async () => {
+    for (const [key, bytes] of archive.files) killed.files.set(key, bytes)
+  }
+  await expect(accept(archive, copy)).rejects.toThrow('no running cluster')
+  expect(await readCurrent(archive)).toEqual(before)
+  expect(await killed.found()).toBe('1')
+  const later = killed.writer('2')
+  expect([await later(), await later(), await killed.found()]).toEqual(['1', '1', '1'])
+  await expect(accept(archive, archive.writer('2'))).rejects.toThrow('had not reported')
+  expect(await readCurrent(archive)).toEqual(before)
+})
+
+test('accept fails if a further timeline appears, and a dry run writes nothing', async () => {
+  const { archive, second } = await withSecond('copied')
+  await second()
+  const files = new Map(archive.files)
+  expect(await accept(archive, second, { isDryRun: true })).toBeUndefined()
+  expect(archive.files).toEqual(files)
+  const meanwhile = () => second().then(() => archive.begin('3', 20))
+  await expect(accept(archive, meanwhile)).rejects.toThrow('had not reported')
+})
 
 test.each(others)('the holder reports a cluster from %s data until it is chosen', async (how) => {
   const { archive, first, second } = await withSecond(how)

@@ -14,6 +14,8 @@ export interface CurrentRecord {
   readonly passedOver: readonly string[]
   /** Asks the timeline's writer, if there still is one, to read the archive again and clear this. */
   readonly isContested?: boolean | undefined
+  /** `open` while an operator offers the record to the running cluster, and `declined` if its writer may not take it. Restores ignore this. */
+  readonly handover?: 'open' | 'declined' | undefined
   /** Set, instead of the other fields, if the file is damaged. */
   readonly damage?: string
 }
@@ -24,14 +26,20 @@ const schema = v.object({
   timeline: v.optional(v.string()),
   passedOver: v.array(v.string()),
   isContested: v.optional(v.boolean()),
+  handover: v.optional(v.picklist(['open', 'declined'])),
 })
 
 export function writeCurrent(
   target: Target,
-  { timeline, passedOver, isContested }: CurrentRecord,
+  { timeline, passedOver, isContested, handover }: CurrentRecord,
   signal?: AbortSignal,
 ): Promise<void> {
-  const header = { timeline, passedOver: passedOver.slice(-maxListedTimelines), isContested }
+  const header = {
+    timeline,
+    passedOver: passedOver.slice(-maxListedTimelines),
+    isContested,
+    handover,
+  }
   return target.put(currentKey, seal('archiveCurrent', currentKey, header).bytes, { signal })
 }
 
