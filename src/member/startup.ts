@@ -57,6 +57,17 @@ export interface Start {
   readonly members?: readonly ClusterMember[]
   /** The Raft term from which a migration continues. */
   readonly term?: number
+  /** Set if the member may create its directory, but not yet the cluster. */
+  readonly heldBy?: {
+    readonly reason: string
+    readonly missing: readonly string[]
+    readonly hint?: string
+  }
+}
+
+/** Whether the member may take part in the bootstrap of an empty cluster. */
+export function createsCluster({ kind, heldBy }: Start): boolean {
+  return kind === 'create' && heldBy === undefined
 }
 
 export function startsEmpty(kind: Start['kind']): boolean {

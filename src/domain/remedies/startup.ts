@@ -18,6 +18,11 @@ export const startupRemedies = {
   'create-empty-cluster': destructive<'marker'>({
     text: (_, { marker }) => `To create a new, empty cluster instead, delete ${marker}`,
   }),
+  'create-without-members': destructive({
+    commands: () => ['--confirm-first-start'],
+    text: ([confirm]) =>
+      `If this cluster has never run, you can create it without them: restart the other members, which must be a majority, once with ${confirm}`,
+  }),
   'replace-damaged-member': destructive<'name'>({
     commands: ({ name }) => [`--replace ${name}`],
     text: ([replace]) =>

@@ -126,7 +126,7 @@ export class IdentityGate implements Gate {
       : admit(directory.standing, { ...this.#options, initialIds }, new Map())
     if (alone !== undefined) directory.assume(alone)
     this.#store = store
-    this.#introduceToAll()
+    this.introduceToAll()
     this.#retry = new Job('introducing this member to its peers', {
       clock: this.#options.clock,
       pauseMs: () => this.#options.retryIntervalMs,
@@ -196,7 +196,7 @@ export class IdentityGate implements Gate {
     await this.directory.close()
   }
 
-  #introduceToAll(): void {
+  introduceToAll(): void {
     for (const peer of this.#connectedPeers()) void this.#introduceTo(peer)
   }
 
@@ -314,7 +314,7 @@ export class IdentityGate implements Gate {
       return admittance ? { ...learned, ...admittance } : learned
     })
     // Peers wait to hear that this member is admitted.
-    if (!wasAdmitted && this.directory.isAdmitted) this.#introduceToAll()
+    if (!wasAdmitted && this.directory.isAdmitted) this.introduceToAll()
   }
 
   async #foundForeign(id: bigint, peer: DataExtent): Promise<void> {

@@ -201,17 +201,29 @@ function planCreation(facts: StartFacts): StartPlan {
     const hint = `start them, or give a new cluster its own --backup-directory.\n${advise('recover-if-others-lost', { command: recoverCommand(flags) })}`
     return cannotJoin(['the backup lists this member with others that may still be running'], hint)
   }
-  const identity = identityFromFlags(flags)
-  // Without --restore-if-empty, a quorum suffices, as in etcd.
-  const awaited = listedPeers(flags).filter(
-    (each) => mayRestore(facts) || factsOf(facts, each)?.kind === 'empty',
-  )
-  const missing = unlessOffering(facts, awaited, (offer) => !offer?.appliedIndex)
-  if (missing.length > 0) return awaitAll('creating a cluster', missing)
-  const reason = mayRestore(facts)
-    ? 'all members and the backup are empty'
-    : 'the member is empty, and no reachable peer has data'
-  return awaitSilent(facts) ?? { kind: 'create', reason, identity }
+  return planBootstrap(facts)
+}
+
+/** A listed member that has not said that it is empty may have the data of an earlier cluster. */
+function planBootstrap(facts: StartFacts): StartPlan {
+  const { flags } = facts
+  const step = 'creating a cluster'
+  const listed = listedPeers(flags)
+  const empty = listed.filter((each) => factsOf(facts, each)?.kind === 'empty')
+  const loading = unlessOffering(facts, empty, (offer) => !offer?.appliedIndex)
+  if (loading.length > 0) return awaitAll(step, loading)
+  const create = { kind: 'create', identity: identityFromFlags(flags) } as const
+  const missing = unlessOffering(facts, listed, () => true)
+  if (missing.length === 0) return { ...create, reason: 'all listed members are empty' }
+  if (flags.confirmFirstStart) {
+    return awaitSilent(facts) ?? { ...create, reason: '--confirm-first-start is set' }
+  }
+  const hint = `start them; one of them may have the cluster's data.\n${advise('create-without-members')}`
+  const wait = awaitAll(step, missing, hint)
+  // One of them may see a backup to restore, which takes a member without a directory.
+  if (mayRestore(facts)) return wait
+  const reason = 'the member is empty, and no reachable peer has data'
+  return awaitSilent(facts) ?? { ...create, reason, heldBy: wait }
 }
 
 /** A peer that is still opening its store may remember this member. */

@@ -1,10 +1,13 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
 import { clusterIdOf } from '../../base/ids.js'
+import { RateLimitedLogger } from '../../base/logging/logger.js'
 import { pause } from '../../base/time/clock.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
 import { OutdatedStart } from '../errors.js'
 import type { PeerHost } from '../peers/peer-host.js'
-import type { IdentifiedStartup } from '../startup.js'
+import { logWait, quietMs } from '../start-waits.js'
+import { createsCluster, type IdentifiedStartup } from '../startup.js'
+import { pollIntervalMs } from './decide.js'
 import { peersWithData, selfAt } from './find-members.js'
 import { Inquiry, type InquiryExtras } from './inquiry.js'
 import { planStart } from './plan-start.js'
@@ -35,7 +38,9 @@ async function review(
   closing: CancelSource,
 ): Promise<void> {
   const { configuration, environment, markers, identity, start } = startup
-  const intervalMs = configuration.electionTimeoutMs
+  const isHeld = start.heldBy !== undefined
+  const intervalMs = isHeld ? pollIntervalMs : configuration.electionTimeoutMs
+  const warnings = new RateLimitedLogger(environment.logger, environment.clock)
   const isOpen = () => peers.directory.isEmpty && !closing.aborted
   if (isOpen() && start.kind !== 'restart') await pause(environment.clock, intervalMs, closing)
   if (isOpen()) {
@@ -56,7 +61,13 @@ async function review(
       const plan = planStart(facts)
       const found = peersWithData(facts).filter((peer) => selfAt(facts, peer) !== undefined)
       hasMetCluster ||= found.length > 0
-      if (plan !== awaitResponses) peers.mayCreate = plan.kind === 'create' && !hasMetCluster
+      const creation = plan.kind === 'create' && !hasMetCluster ? plan : undefined
+      if (plan !== awaitResponses)
+        peers.setMayCreate(creation !== undefined && createsCluster(creation))
+      if (creation?.heldBy && facts.waitedMs >= quietMs) {
+        const { reason, missing, hint } = creation.heldBy
+        logWait(warnings, reason, { missing, hint })
+      }
       if (plan.kind === 'restore') throw new OutdatedStart(configuration, 'the backup')
       if (hasMetCluster) await markers.write('joining', identity.memberId)
       // Within one cluster, the identity gate decides.

@@ -17,7 +17,7 @@ import type { OwnDirectory } from '../admission/own-directory.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerConnections } from '../environment.js'
 import type { IdentifiedStartup } from '../startup.js'
-import { startsEmpty } from '../startup.js'
+import { createsCluster, startsEmpty } from '../startup.js'
 import {
   hasOpenPeerPort,
   listenForPeers,
@@ -43,12 +43,12 @@ export interface PeerHostOptions extends IdentifiedStartup {
 /** Manages peer listeners and outgoing peer connections. */
 export class PeerHost {
   readonly requests: PeerRequests
-  /** Whether the latest start decision was to create a cluster. */
-  mayCreate: boolean
   /** Receives the encoded offer of a member that a recovery has left behind. */
   onReport: ((offer: string) => Promise<void>) | undefined
   /** Called when a peer reports that this member has writes that the leader lacks. */
   onWritesLost: (() => void) | undefined
+  /** Whether the latest start decision was to create a cluster. */
+  #mayCreate: boolean
   readonly #identityGate: IdentityGate
   readonly #network: PeerConnections
   readonly #members: KnownMembers
@@ -65,12 +65,12 @@ export class PeerHost {
     this.#logger = logger
     this.#members = members
     // Only a decision to create one leaves the empty directory of a cluster of one.
-    this.mayCreate = start.kind === 'create' || (hasData && identity.initialMembers.length === 1)
+    this.#mayCreate = createsCluster(start) || (hasData && identity.initialMembers.length === 1)
     const identityGate = new IdentityGate({
       memberId: identity.memberId,
       initialIds: identity.initialMembers.map(({ id }) => id),
       isFirstStart: configuration.confirmFirstStart,
-      mayCreate: () => this.mayCreate,
+      mayCreate: () => this.#mayCreate,
       identities: identities ?? newIdentities(randomPositiveId(environment.random)),
       isStored: identities !== undefined,
       hasData,
@@ -195,6 +195,13 @@ export class PeerHost {
   }
 
   /** A lost connection may not have been detected yet. */
+  /** Takes the latest start decision. The peers may be waiting for it. */
+  setMayCreate(mayCreate: boolean): void {
+    const isNews = mayCreate && !this.#mayCreate
+    this.#mayCreate = mayCreate
+    if (isNews) this.#identityGate.introduceToAll()
+  }
+
   isConnected(memberId: bigint): boolean {
     return this.#network.isConnected(memberId)
   }

@@ -126,9 +126,9 @@ function expectedStart(disk: string, flags, pair: string[], archive: string) {
   if (restores && archive === 'own') return all('empty', 'archived') ? 'restore' : undefined
   if (disk === 'lost' || flags.migrateFromEtcd || flags.initialClusterState !== 'new')
     return undefined
-  return (restores ? archive === 'empty' && all('empty') : all('empty', 'down'))
-    ? 'create'
-    : undefined
+  if ((restores && archive !== 'empty') || !all('empty', 'down')) return undefined
+  if (all('empty')) return 'create'
+  return restores ? undefined : 'hold'
 }
 
 test.each(Object.keys(disks))('every combination of inputs with the disk %s', (disk) => {
@@ -142,11 +142,12 @@ test.each(Object.keys(disks))('every combination of inputs with the disk %s', (d
       const facts = factsOf({ flags, disk, at: { b: peers[pair[0]], c: peers[pair[1]] } })
       for (const [name, archive] of Object.entries(archives)) {
         const plan = planStart({ ...facts, archive })
-        const start = plan.kind === 'wait' || plan.kind === 'reject' ? undefined : plan.kind
+        const kind = plan.heldBy ? 'hold' : plan.kind
+        const start = kind === 'wait' || kind === 'reject' ? undefined : kind
         const isFromFlags = plan.identity !== undefined && plan.identity.clusterId !== clusterId
         if (
           start !== expectedStart(disk, flags, pair, name) ||
-          isFromFlags !== (start === 'create')
+          isFromFlags !== (plan.kind === 'create')
         ) {
           wrong.push(`${JSON.stringify(set)} ${pair} ${name}: ${plan.kind}`)
         }
@@ -365,6 +366,20 @@ describe('a member that cannot start says why', () => {
   ])('%s', (_, given, responses, expected) => {
     expect(outcome(given, ...responses)).toMatchObject(expected)
   })
+})
+
+test.each([
+  ['a member that is down', {}, down, 'create'],
+  ['an empty backup', { words: restoring, archive: archives.empty }, down, 'create'],
+  ['a backup to restore', { words: restoring, archive: archives.own }, down, 'wait'],
+  ['a member that is starting', {}, peers.silent, 'wait'],
+  ['a member with a backup', {}, archived, 'wait'],
+  ['a member with data', {}, remembers, 'reject'],
+  ['a known loss', { disk: 'lost' }, down, 'reject'],
+])('--confirm-first-start and %s', (_, given, peer, kind) => {
+  const words = [...(given.words ?? []), '--confirm-first-start']
+  const result = outcome({ ...given, words }, empty, peer)
+  expect([result.kind, result.heldBy]).toEqual([kind, undefined])
 })
 
 describe('replacing', () => {

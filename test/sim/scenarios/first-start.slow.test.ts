@@ -7,7 +7,7 @@ const flags = ['--wait-cluster-ready-timeout=500ms']
 /** `first` have formed the cluster and written a key, and the last of them is down. */
 async function staggered(names: readonly string[], first: readonly string[]) {
   const cluster = new SimulatedCluster({ names, flags })
-  for (const name of first) cluster.launch(name)
+  for (const name of first) cluster.launch(name, ['--confirm-first-start'])
   await cluster.converged()
   await put(cluster, 'a', 'key', 'value')
   cluster.kill(first.at(-1))

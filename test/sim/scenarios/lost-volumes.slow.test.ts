@@ -14,7 +14,7 @@ async function splitCluster(beforeLoss = (_: SimulatedCluster) => {}) {
   await cluster.stop('c')
   beforeLoss(cluster)
   for (const name of ['a', 'b']) cluster.wipeDisk(name)
-  for (const name of ['a', 'b']) cluster.launch(name)
+  for (const name of ['a', 'b']) cluster.launch(name, ['--confirm-first-start'])
   await cluster.converged()
   await put(cluster, 'a', 'key', 'new')
   return cluster
@@ -108,7 +108,7 @@ test('an empty member does not elect a lagging one', async () => {
 
 test('an initial member that starts late waits for the others, and says so', async () => {
   const cluster = new SimulatedCluster({ flags })
-  for (const name of ['a', 'b']) cluster.launch(name)
+  for (const name of ['a', 'b']) cluster.launch(name, ['--confirm-first-start'])
   await cluster.converged()
   await put(cluster, 'a', 'key', 'value')
   cluster.kill('b')
@@ -211,7 +211,7 @@ test.each([
       const { message } = await cluster.exited(name)
       cluster.machine(name).disk.erase(remedyIn(message, 'create-empty-cluster').values.marker)
     }
-    for (const name of ['b', 'c']) cluster.launch(name)
+    for (const name of ['b', 'c']) cluster.launch(name, ['--confirm-first-start'])
     await cluster.converged()
     expect(await read(cluster, 'b', 'key')).toBeUndefined()
   },

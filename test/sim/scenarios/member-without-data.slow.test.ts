@@ -88,7 +88,7 @@ test.each([false, true])('an empty member saves no backup (continuous: %s)', asy
         .catch(() => []),
     ),
   ).toEqual([])
-  cluster.launch('b')
+  for (const name of 'bc') cluster.launch(name)
   await cluster.until(() =>
     cluster.running.some((name) => cluster.logs(name, 'saved backup').length > 0),
   )

@@ -100,7 +100,7 @@ test('a survivor carries on once the others have their volumes back', async () =
   const volumes = { a: cluster.machine('a').disk, b: cluster.machine('b').disk }
   cluster.kill('c')
   for (const name in volumes) cluster.wipeDisk(name)
-  for (const name in volumes) cluster.launch(name)
+  for (const name in volumes) cluster.launch(name, ['--confirm-first-start'])
   await cluster.converged()
   cluster.launch('c')
   expect(await cluster.exited('c')).toMatchObject({ code: 'bootstrap-mismatch' })
@@ -115,22 +115,22 @@ test('a survivor carries on once the others have their volumes back', async () =
 
 test('members that have never met form their cluster after a restart', async () => {
   const cluster = new SimulatedCluster({ flags })
-  for (const name of 'ab') {
+  for (const name of 'abc') {
     await cluster.start(name)
     await cluster.stop(name)
   }
-  for (const name of 'ab') cluster.launch(name, ['--initial-cluster-state=existing'])
+  for (const name of 'abc') cluster.launch(name, ['--initial-cluster-state=existing'])
   expect(await durationMs(cluster, () => cluster.converged())).toBeLessThan(3000)
 })
 
 test('a member that has found its cluster takes no part in a new one', async () => {
   const cluster = new SimulatedCluster({ flags })
-  for (const name of 'ab') cluster.launch(name)
+  for (const name of 'ab') cluster.launch(name, ['--confirm-first-start'])
   await cluster.converged()
   cluster.wipeDisk('b')
   await cluster.start('c')
   for (const name of 'ac') cluster.kill(name, 'power')
-  for (const name of 'bc') cluster.launch(name)
+  for (const name of 'bc') cluster.launch(name, ['--confirm-first-start'])
   await cluster.advance(8000)
   expect(cluster.store('c').getRaftStatus().term).toBe(0)
 })
