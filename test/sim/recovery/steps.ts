@@ -15,6 +15,10 @@ export const steps: Record<string, Step> = {
   start: step(14, ['some'], ({ site }, names) => {
     for (const name of names) site.launch(name)
   }),
+  // Never drawn: an operator who confirms this of a member that has run may lose writes.
+  confirm: step(0, ['some'], ({ site }, names) => {
+    for (const name of names) site.launch(name, '--confirm-first-start')
+  }),
   kill: step(3, ['some'], ({ site }, names) => {
     for (const name of names) site.machine(name).kill()
   }),

@@ -12,7 +12,7 @@ import type { ExplorerBug } from '../run/exploration.js'
 export const volumeBugs: readonly ExplorerBug[] = [
   {
     name: 'members of different bootstraps form one cluster',
-    steps: '3: blackout, wipe ab, start ab, blackout, start ac',
+    steps: '3: blackout, wipe ab, confirm ab, blackout, start ac',
     violation: 'rule 1, members of one cluster serve different data',
     inject: () => ({
       [Symbol.dispose]: patchAll(
@@ -41,7 +41,7 @@ export const volumeBugs: readonly ExplorerBug[] = [
   },
   {
     name: 'a member ignores the bootstrap in its log',
-    steps: '3: blackout, wipe ab, start ab, start c, wait',
+    steps: '3: blackout, wipe ab, confirm ab, start c, wait',
     violation: 'rule 1, a member finds that its leader lacks committed writes',
     inject: ignoreBootstrap,
   },
