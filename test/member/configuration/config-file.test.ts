@@ -123,6 +123,20 @@ test.each([
   expect(rejection({ words: fromFile, file })).toContain(problem)
 })
 
+test.each(['name: a', 'flags-override-file: true'])(
+  'only a flag or a variable confirms a first start, beside a file with %s',
+  (file) => {
+    const confirmed = { configuration: { confirmFirstStart: true }, warnings: [] }
+    const environment = { ETCD_CONFIRM_FIRST_START: 'true' }
+    expect(invoke({ file, words: [...fromFile, '--confirm-first-start'] })).toMatchObject(confirmed)
+    expect(invoke({ file, words: fromFile, environment })).toMatchObject(confirmed)
+    expect(invoke({ file: `${file}\nconfirm-first-start: true`, words: fromFile })).toMatchObject({
+      configuration: { confirmFirstStart: false },
+      warnings: [expect.stringContaining('has no effect: pass --confirm-first-start')],
+    })
+  },
+)
+
 test('flags and then variables override a file only if it says so', () => {
   const given = {
     words: [...fromFile, '--name=flag'],

@@ -112,7 +112,7 @@ export const clusterSettings = {
   ),
   'confirm-first-start': cluster.boolean(
     false,
-    'Confirm that this member has never run, so that it can join while other members are down; use for a single start',
+    'Confirm that this member has never run, so that it can create or join its cluster while other members are down. Use it for a single start: it is ignored in a configuration file, and applies beside one',
     { field: 'confirmFirstStart' },
   ),
   'migrate-from-etcd': cluster.boolean(
