@@ -56,6 +56,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
     (await import('./commands/backup/snapshot-command.js')).printStatus,
   'snapshot restore': async () =>
     (await import('./commands/backup/snapshot-restore.js')).restoreSnapshot,
+  'snapshot delete': async () => (await import('./commands/backup/snapshot-delete.js')).runDelete,
   'snapshot list': async () => (await import('./commands/backup/snapshot-list.js')).listArchive,
   recover: async () => (await import('./commands/backup/recover-command.js')).runRecover,
   accept: async () => (await import('./commands/backup/accept-command.js')).runAccept,

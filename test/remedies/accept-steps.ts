@@ -3,6 +3,7 @@
 import { expect } from 'vitest'
 import { acceptMissingArchive } from '../../src/extras/backup/archive-memory.js'
 import { chooseRunningTimeline } from '../../src/extras/backup/choose-timeline.js'
+import { deleteTimeline, planDeletion } from '../../src/extras/backup/delete-timeline.js'
 import type { SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { dataDirectory } from '../sim/world/machine.js'
@@ -25,4 +26,13 @@ export function acceptMissing({ disk }: ReturnType<SimulatedCluster['machine']>)
     remove: async (path: string) => void disk.erase(path),
   }
   return acceptMissingArchive(files, dataDirectory)
+}
+
+/** Runs `snapshot delete`. */
+export function deleteOldTimeline(cluster: SimulatedCluster, id: string, options = {}) {
+  const running = cluster.machine('y').runCommand(async ({ openBackupTarget }) => {
+    const target = await openBackupTarget(bucketUrl, options)
+    await deleteTimeline(target, await planDeletion(target, id))
+  })
+  return cluster.complete(running)
 }

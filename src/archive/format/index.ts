@@ -1,4 +1,5 @@
 export {
+  isOwnSnapshot,
   listBaseSnapshots,
   readApplyState,
   readBaseManifest,
@@ -92,9 +93,11 @@ export {
   runIdOf,
 } from './files/manifests.js'
 export {
+  archiveFolder,
   type BaseId,
   newWriterId,
   type Origin,
+  parseBaseName,
   type RunId,
   replacesSegments,
   snapshotDateMs,

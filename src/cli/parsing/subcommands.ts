@@ -23,6 +23,8 @@ const file = ['<file>', 'File name or s3://bucket/key'] as const
 const fileKinds =
   'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
 
+const yesFlag = flag('-y, --yes', 'Do not ask; required if standard input is not a terminal')
+
 const memberFlags = serverFlags
   .filter((each) => each.name() !== backupKeyFlag.name())
   .map(({ flags }) => new Option(flags).hideHelp())
@@ -50,7 +52,7 @@ const recover = {
     ),
     backupKeyFlag,
     dryRunFlag,
-    flag('-y, --yes', 'Do not ask; required if standard input is not a terminal'),
+    yesFlag,
     flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
     ...memberFlags,
   ],
@@ -58,14 +60,18 @@ const recover = {
 
 const accept = {
   name: 'accept',
-  summary: 'Keep the running cluster, and give up what its backup had before',
+  summary: 'Overrule a safeguard, as the status or an error advises',
   details:
-    'For backup-not-current, it makes restores read the running cluster, and waits up to 60 s for ' +
-    'that. First stop any other cluster that writes to the backup. Other timelines are not deleted. ' +
-    'For backup-missing, it makes one member forget the archive that is gone.\n\n' +
+    'backup-not-current makes restores read the running cluster, and waits up to 60 s for ' +
+    'that. First stop any other cluster that writes to the backup. Other timelines are not deleted.\n\n' +
+    'backup-missing makes one member forget the archive that is gone.\n\n' +
+    'recovery-ignored deletes the marks of a rehearsed recovery from the backup and the member, after asking.\n\n' +
+    'data-lost allows a member that has lost its data to create an empty cluster.\n\n' +
+    "bootstrap-mismatch makes a member forget that its peers had another cluster's data.\n\n" +
+    'force-flag-ignored makes --force-new-cluster apply again at the next start.\n\n' +
     "Give it the member's --config-file, or the member's flags and variables.",
-  operands: [['<problem>', 'Problem that status reports: backup-not-current or backup-missing']],
-  flags: [backupKeyFlag, dryRunFlag, resultJsonFlag, ...memberFlags],
+  operands: [['<problem>', 'One of the names above']],
+  flags: [backupKeyFlag, dryRunFlag, yesFlag, resultJsonFlag, ...memberFlags],
 } as const satisfies CommandDefinition
 
 const snapshot = {
@@ -134,6 +140,21 @@ const snapshot = {
           'Replay every period and compare the recorded hashes; exit with code 1 on any damage or gap',
         ),
         backupKeyFlag,
+        resultJsonFlag,
+      ],
+    },
+    {
+      name: 'delete',
+      summary: 'Delete an old timeline of a continuous backup',
+      details:
+        'Shows what it will delete, and asks. It rejects a timeline that a restore of the latest ' +
+        'state may need. First stop any cluster that still writes the timeline.',
+      operands: [['<url>', 'Backup directory or s3://bucket/prefix', 'not-empty']],
+      flags: [
+        flag('--timeline <id>', 'The timeline, from snapshot list (required)'),
+        backupKeyFlag,
+        dryRunFlag,
+        yesFlag,
         resultJsonFlag,
       ],
     },

@@ -24,6 +24,13 @@ export type MarkerKind =
   | 'removed'
   | 'superseded'
 
+/** The markers that `metastore accept` removes for each problem. */
+export const acceptedMarkers = {
+  'data-lost': ['data-lost', 'joining'],
+  'bootstrap-mismatch': ['outvoted'],
+  'force-flag-ignored': ['forced'],
+} as const satisfies Record<string, readonly MarkerKind[]>
+
 /** Names an `added-later` marker. The member has no ID yet, and its address may still change. */
 export function laterMemberId(name: string): bigint {
   return initialMemberId([], name)
@@ -67,6 +74,18 @@ export class Markers {
     await makeSyncedDirectory(this.#files, this.#directory)
     await (await this.#files.open(path, 'create')).close()
     await this.#files.syncDirectory(this.#directory)
+  }
+
+  /** @throws if no marker records the problem */
+  async accept(problem: keyof typeof acceptedMarkers, isDryRun = false): Promise<void> {
+    const kinds = acceptedMarkers[problem]
+    const found = await Promise.all(kinds.map((kind) => this.list(kind)))
+    if (found.flat().length === 0) {
+      throw new Error(
+        `${this.#directory} records no ${problem}; pass the settings of the member that reports it`,
+      )
+    }
+    if (!isDryRun) await this.clear(...kinds)
   }
 
   async clear(...kinds: readonly MarkerKind[]): Promise<void> {

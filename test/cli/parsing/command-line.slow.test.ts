@@ -37,7 +37,10 @@ test.each<[string, string, string[], object]>([
 
 test.each([
   ['--data-dir d snapshot restore f', '"snapshot": a command must be the first argument'],
-  ['snapshot burn', 'snapshot burn: unknown command (expected one of save, status, restore, list)'],
+  [
+    'snapshot burn',
+    'snapshot burn: unknown command (expected one of save, status, restore, list, delete)',
+  ],
   ['snapshot status', 'snapshot status: missing file name'],
   ['snapshot restore f --endpoints e', 'snapshot restore: unexpected argument --endpoints'],
   ['snapshot save f --data-dir d', 'snapshot save: unexpected argument --data-dir'],

@@ -22,7 +22,7 @@ function complete(typed) {
 
 test.each([
   ['h', 'history healthcheck help'],
-  ['snapshot ', 'save status restore list'],
+  ['snapshot ', 'save status restore list delete'],
   ['topic --partitions 3 cr', 'create'],
   ['--endpoints http://a:2379 --user get st', 'status'],
   ['--name a st', ''],
