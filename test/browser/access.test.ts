@@ -160,7 +160,9 @@ test('a restricted user sees the lag of the consumers that she may read', async 
   await using client = connect(served.url)
   await client.topics.create('jobs')
   for (const namespace of ['mine/', 'private/']) {
-    await using consumer = client.namespace(namespace).topics.consumer('jobs', { name: 'worker' })
+    await using consumer = client
+      .namespace(namespace)
+      .topics.consumer('jobs', { name: 'worker', autoCommit: true })
     await consumer.ready()
   }
   await turnOnAuth(served.member.store)

@@ -84,7 +84,7 @@ test("shows each consumer's lag, and more than 100 consumers on request", async 
   await using client = connect(served.url)
   const consumer = client
     .namespace('app/')
-    .topics.consumer('jobs', { name: markup, startOffsets: { 0: 1 } })
+    .topics.consumer('jobs', { name: markup, autoCommit: true, startOffsets: { 0: 1 } })
   await consumer.ready()
   await consumer.close()
   await using visitor = await visit(browser, `${served.url}/#/topics`)

@@ -257,6 +257,7 @@ export class Workload {
     }
     const consumer = this.client.topics.consumer(topic, {
       name,
+      autoCommit: true,
       onGap,
       signal: this.#stop.signal,
     })

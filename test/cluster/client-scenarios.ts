@@ -199,7 +199,7 @@ export const scenarios: Record<string, Scenario> = {
     const { topics } = client.json<number>()
     await topics.create(kill.id, { partitions: 3, replicas: 3 })
     const received: number[] = []
-    const consumer = topics.consumer(kill.id, { name: 'reader' })
+    const consumer = topics.consumer(kill.id, { name: 'reader', autoCommit: true })
     const reading = (async () => {
       for await (const { value } of consumer) received.push(value)
     })()
@@ -217,7 +217,7 @@ export const scenarios: Record<string, Scenario> = {
     expect(byKey(received)).toEqual(byKey(numbers(count)))
 
     await send()
-    const resumed = await take(topics.consumer(kill.id, { name: 'reader' }), 1)
+    const resumed = await take(topics.consumer(kill.id, { name: 'reader', autoCommit: true }), 1)
     expect(resumed).toMatchObject([{ value: count - 1 }])
     expect(await topics.delete(kill.id)).toBe(true)
   },

@@ -13,8 +13,8 @@ export interface ConsumerOptions {
    */
   readonly name?: string | undefined
   /**
-   * With `false`, a record counts as processed only once it is passed to `commit`. Use that for
-   * batches and streams. Requires `name`. Defaults to `true`, until `commit` is given records.
+   * Required with `name`. With `true`, a record counts as processed when the loop asks for the next
+   * one. With `false`, for batches and streams, only `commit` marks it so.
    */
   readonly autoCommit?: boolean | undefined
   /** Where to start without stored offsets. Defaults to `earliest`. */
@@ -57,6 +57,12 @@ export function checkConsumerOptions(options: ConsumerOptions): void {
   checkArgument('autoCommit', autoCommit, 'a boolean', typeof autoCommit === 'boolean')
   if (autoCommit === false && name === undefined) {
     throw new TypeError('autoCommit: false requires a consumer with a name')
+  }
+  // Until the first failure, a batch looks like a plain loop, so either default would harm one.
+  if (autoCommit === undefined && name !== undefined) {
+    throw new TypeError(
+      'a consumer with a name requires autoCommit: pass true if the loop finishes each record before it asks for the next, or false for batches and streams, and replace commit() with commit(record)',
+    )
   }
   checkArgument(
     'start',

@@ -39,14 +39,22 @@ interface Fetched {
   onTaken(): void
 }
 
+/** The record that the loop is handling. */
+interface CurrentRecord {
+  readonly partition: number
+  /** The position after it. */
+  readonly next: Position
+  /** Whether a `commit()` awaits its end. That call may be in a `finally`, so it proves no success. */
+  isCommitDue?: true
+}
+
 const commitIntervalMs = 1000
 /** Bounds the memory for records that the loop has not reached. */
 const maxBatchesAhead = 128
 
 /**
- * A topic's records for a `for await` loop, in order within each partition. By default, a record
- * counts as processed when the loop asks for the next one or calls {@link commit}, so batches and
- * streams need `autoCommit: false`. Exiting the loop closes the consumer.
+ * A topic's records for a `for await` loop, in order within each partition. Exiting the loop closes
+ * the consumer.
  */
 export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>>, AsyncDisposable {
   readonly #context: ClientContext<Value>
@@ -55,8 +63,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   readonly #stored: StoredOffsets | undefined
   /** Undefined without a name. */
   readonly #deliveries: Deliveries | undefined
-  #isAutomatic: boolean
-  #hasCommittedRecords = false
+  readonly #isAutomatic: boolean
+  #hasCommitted = false
   /** Set by an exception or a `break`, which an iterator cannot tell apart. */
   #isInterrupted = false
   readonly #stop = new CancelSource()
@@ -68,8 +76,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   /** The starting positions of partitions that were offline at a start from `latest`. */
   #lateStarts = new Map<number, Promise<Position>>()
   #processed = new Map<number, Position>()
-  /** The record that the loop is handling, and the position after it. */
-  #current: { readonly partition: number; readonly next: Position } | undefined
+  #current: CurrentRecord | undefined
   /** By partition, the offset that was due when its stored offset moved back, until the program is told. */
   #movedBackFrom = new Map<number, number>()
   /** The partitions in which this run has passed a record. */
@@ -117,20 +124,20 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   }
 
   next(): Promise<IteratorResult<TopicRecord<Value>, undefined>> {
+    // After `close`, the generator no longer resumes.
+    if (this.#stop.aborted) this.#finishCurrent()
     return this.#context.connection.processRef.during(this.#records.next())
   }
 
   /**
    * Commits each record's partition up to and including that record, which must be an object that
-   * this consumer yielded. Also works once the consumer is closed. The first call turns automatic
-   * commits off, and undoes those made since the start or the last `commit()`.
+   * this consumer yielded. Also works once the consumer is closed. Never moves an offset back.
    */
   commit(records: TopicRecord<Value> | readonly TopicRecord<Value>[]): Promise<void>
   /**
-   * Stores the offsets now, counting every record yielded so far as processed. Once an exception or
-   * a `break` has left the loop, it leaves out the last record, and adds none if the program has
-   * passed records to `commit`. Waits out an outage, unless the consumer is closed, and warns if
-   * that outlasts the client's `timeoutMs`.
+   * Commits the records that the loop has moved past, and the current one when it asks for the next.
+   * After an exception or a `break`, it adds no records. Waits out an outage, unless the consumer is
+   * closed, and warns if that outlasts the client's `timeoutMs`.
    */
   commit(): Promise<void>
   commit(...given: unknown[]): Promise<void> {
@@ -140,8 +147,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       const records = [given[0]].flat()
       // As a callback, `commit` may get any argument.
       const isIncidental = this.#isAutomatic && records.length > 0 && !records.some(isRecord)
-      if (given.length === 0 || isIncidental) this.#commitYielded()
-      else this.#commitRecords(this.#deliveries, records)
+      if (given.length === 0 || isIncidental) this.#commitPassed(this.#deliveries)
+      else this.#commitPositions(this.#deliveries.positionsAfter(records))
       const { connection } = this.#context
       this.#outage ??= new OutageWarning(
         connection,
@@ -463,24 +470,19 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     }
   }
 
-  #commitYielded(): void {
-    // The program would have passed the rest of its records if it had finished them.
-    if (this.#isInterrupted && this.#hasCommittedRecords) return
-    this.#finishCurrent()
-    if (this.#isAutomatic) this.#deliveries?.assumedFrom.clear()
-    else this.#commitPositions(this.#deliveries?.nextPositions ?? [])
-  }
-
-  /** A program that names its finished records may read ahead, so automatic commits are undone. */
-  #commitRecords(deliveries: Deliveries, records: readonly unknown[]): void {
-    this.#isAutomatic = false
-    for (const [partition, from] of deliveries.assumedFrom) this.#advance(partition, from)
-    deliveries.assumedFrom.clear()
-    this.#commitPositions(deliveries.positionsAfter(records))
-    this.#hasCommittedRecords = true
+  #commitPassed({ nextPositions }: Deliveries): void {
+    if (this.#isAutomatic) return
+    if (!this.#isInterrupted) {
+      if (this.#current !== undefined) this.#current.isCommitDue = true
+      this.#commitPositions(nextPositions)
+    } else if (!this.#hasCommitted && this.#touched.size > 0) {
+      // They may be a batch that has failed.
+      warn('commit() adds no records after a break or an exception: pass it the finished ones')
+    }
   }
 
   #commitPositions(positions: Iterable<[partition: number, next: Position]>): void {
+    this.#hasCommitted = true
     for (const [partition, next] of positions) {
       if (next.offset > (this.#processed.get(partition)?.offset ?? 0))
         this.#advance(partition, next)
@@ -489,19 +491,16 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
 
   #finishCurrent(): void {
     if (this.#current === undefined) return
-    this.#pass(this.#current.partition, this.#current.next)
+    const { partition, next, isCommitDue } = this.#current
+    this.#pass(partition, next)
+    if (isCommitDue) this.#commitPositions([[partition, next]])
     this.#current = undefined
   }
 
   /** Notes that the loop has moved on to `position`. */
   #pass(partition: number, position: Position): void {
-    if (this.#deliveries === undefined) return
-    const { nextPositions, assumedFrom } = this.#deliveries
-    nextPositions.set(partition, position)
-    if (!this.#isAutomatic) return
-    if (!assumedFrom.has(partition))
-      assumedFrom.set(partition, this.#processed.get(partition) ?? position)
-    this.#advance(partition, position)
+    this.#deliveries?.nextPositions.set(partition, position)
+    if (this.#isAutomatic) this.#advance(partition, position)
   }
 
   #advance(partition: number, position: Position): void {

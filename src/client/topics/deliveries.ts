@@ -17,8 +17,6 @@ export class Deliveries {
   readonly #rewinds = new Map<number, readonly Position[]>()
   /** By partition, the position after everything that was yielded or skipped. */
   readonly nextPositions: Map<number, Position> = new Map()
-  /** By partition, where the automatic commits begin that the program has not confirmed. */
-  readonly assumedFrom: Map<number, Position> = new Map()
 
   add(record: RecordPosition, next: Position): void {
     const { partition } = record
@@ -29,8 +27,6 @@ export class Deliveries {
   rewind(partition: number, to: Position): void {
     this.#rewinds.set(partition, [...this.#rewindsOf(partition), to])
     this.nextPositions.set(partition, to)
-    if (to.offset <= (this.assumedFrom.get(partition)?.offset ?? 0))
-      this.assumedFrom.delete(partition)
   }
 
   /** @throws TypeError unless all of `records` were added */

@@ -72,7 +72,7 @@ const commit = (consumer, record) => consumer.commit(record)
 
 describe.each([
   ['an unnamed consumer', {}, undefined],
-  ['a named consumer', { name: 'c' }, undefined],
+  ['a named consumer', { name: 'c', autoCommit: true }, undefined],
   ['a consumer that commits by hand', { name: 'c', autoCommit: false }, commit],
 ])('%s', (_kind, options, handle) => {
   test.each([
@@ -113,7 +113,7 @@ describe.each([
 })
 
 describe.each([
-  ['automatic commits', { name: 'c' }, undefined],
+  ['automatic commits', { name: 'c', autoCommit: true }, undefined],
   ['commits by hand', { name: 'c', autoCommit: false }, commit],
 ])('with %s', (_kind, options, handle) => {
   test('a consumer without onGap fails once for all partitions, and then continues', async () => {
@@ -234,27 +234,16 @@ test('a batch that is finished after a restore commits only the records that sur
   expect(topic.offsets).toEqual({ 0: 3 })
 })
 
-test.each([
-  ['below', 1, 1],
-  ['above', 4, 2],
-])('undoing automatic commits respects a restore to %s their start', async (_name, end, offset) => {
-  const topic = new RestoredTopic('abcde')
-  const handle = (consumer, { value }) => value === 'b' && consumer.commit()
-  const { consumer } = await topic.consume({ name: 'c', onGap: topic.onGap }, handle)
-  topic.restore(end)
-  topic.append('XYZ')
-  await topic.settle()
-  await consumer.commit([])
-  await topic.settle()
-  expect([topic.seen, topic.offsets]).toEqual([`abcde(5>${end})XYZ`, { 0: offset }])
-})
-
 test('the record in progress is not committed once the stored offset has moved back', async () => {
   const topic = new RestoredTopic('abcde')
-  await using consumer = topic.client.topics.consumer('t', { name: 'c', onGap: topic.onGap })
-  await consumer.next()
+  await using consumer = topic.client.topics.consumer('t', {
+    name: 'c',
+    autoCommit: true,
+    onGap: topic.onGap,
+  })
+  const { value: first } = await consumer.next()
   const { stored } = topic
-  await consumer.commit()
+  await consumer.commit(first)
   await consumer.next()
   await consumer.next()
   topic.stored = stored
@@ -265,7 +254,7 @@ test('the record in progress is not committed once the stored offset has moved b
 
 test('its own lower offset is no second restore, although the response was lost', async () => {
   const topic = new RestoredTopic('abcde')
-  await topic.consume({ name: 'c', onGap: topic.onGap })
+  await topic.consume({ name: 'c', autoCommit: true, onGap: topic.onGap })
   const { stored } = topic
   topic.restore(3)
   Object.assign(topic, { stored, losesResponses: true })
@@ -280,9 +269,9 @@ test('a consumer starts over if its offset is from an epoch that was given up', 
   const topic = new RestoredTopic('a')
   topic.restore(1)
   topic.append('b')
-  await (await topic.consume({ name: 'c' })).consumer.close()
+  await (await topic.consume({ name: 'c', autoCommit: true })).consumer.close()
   topic.epochs[0][1] = { id: 'another', offset: 1 }
-  await topic.consume({ name: 'c', onGap: topic.onGap })
+  await topic.consume({ name: 'c', autoCommit: true, onGap: topic.onGap })
   expect(topic.seen).toBe('ab(2>0)ab')
 })
 
@@ -293,7 +282,7 @@ test.each([
   "a consumer starts over if a restore brings back an earlier topic's offsets, %s",
   async (_, old) => {
     const topic = new RestoredTopic('ab')
-    await topic.consume({ name: 'c', onGap: topic.onGap })
+    await topic.consume({ name: 'c', autoCommit: true, onGap: topic.onGap })
     const { topicId } = JSON.parse(String(topic.stored.value))
     const value = Buffer.from(JSON.stringify({ topicId: topicId - 1, owner: 'earlier', ...old }))
     topic.restore(2)
@@ -305,7 +294,7 @@ test.each([
 
 test('an idle consumer fails if its key is missing from the restore', async () => {
   const topic = new RestoredTopic('ab')
-  const { failure } = await topic.consume({ name: 'c' })
+  const { failure } = await topic.consume({ name: 'c', autoCommit: true })
   topic.restore(2)
   topic.stored = undefined
   await topic.settle()
@@ -314,17 +303,17 @@ test('an idle consumer fails if its key is missing from the restore', async () =
 
 test('a consumer continues if the partition has forgotten its epoch', async () => {
   const topic = new RestoredTopic('ab')
-  await (await topic.consume({ name: 'c' })).consumer.close()
+  await (await topic.consume({ name: 'c', autoCommit: true })).consumer.close()
   topic.epochs = [[{ id: 'late', offset: 2 }]]
   topic.append('c')
-  await topic.consume({ name: 'c' })
+  await topic.consume({ name: 'c', autoCommit: true })
   expect([topic.seen, warnings]).toEqual(['abc', []])
 })
 
 describe('after a restore that begins no epoch', () => {
   test('a named consumer continues at the offset that was set back', async () => {
     const topic = new RestoredTopic('abcde')
-    await topic.consume({ name: 'c', onGap: topic.onGap })
+    await topic.consume({ name: 'c', autoCommit: true, onGap: topic.onGap })
     topic.restore(3, { beginsEpoch: false })
     topic.append('XYZ')
     await topic.settle()
@@ -350,10 +339,10 @@ describe('after a restore that begins no epoch', () => {
 
   test('a consumer without onGap fails once although the restore kept its offset', async () => {
     const topic = new RestoredTopic('abc')
-    await (await topic.consume({ name: 'c' })).consumer.close()
+    await (await topic.consume({ name: 'c', autoCommit: true })).consumer.close()
     topic.logs[0].length = 1
-    await topic.consume({ name: 'c' })
-    await topic.consume({ name: 'c' })
+    await topic.consume({ name: 'c', autoCommit: true })
+    await topic.consume({ name: 'c', autoCommit: true })
     expect(topic.seen).toBe('abc!a')
   })
 

@@ -1,7 +1,7 @@
 import { Readable, Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { callbackify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { read } from '../../docs/pages.js'
 import { waitFor } from '../../support/wait-for.js'
 import { ServedClient, take } from '../client-fixture.js'
@@ -27,10 +27,10 @@ const stored = async (name: string, topic = 't') =>
   (await served.client.json().get(`__consumers/${topic}/${name}`))?.offsets
 const valuesOf = (records) => new Set(records.map(({ value }) => value))
 
-describe.each([undefined, false])('with autoCommit: %s', (autoCommit) => {
+describe('without automatic commits', () => {
   test('a batch writer resumes at the batch that failed, in every partition', async () => {
-    const name = `batch-${autoCommit}`
-    const consumer = open({ name, autoCommit })
+    const name = 'batch'
+    const consumer = manual(name)
     const [batch, written] = [[], []]
     const run = async () => {
       for await (const record of consumer) {
@@ -47,8 +47,8 @@ describe.each([undefined, false])('with autoCommit: %s', (autoCommit) => {
   })
 
   test('a pipeline that fails commits none of the records that it has buffered', async () => {
-    const name = `stream-${autoCommit}`
-    const consumer = open({ name, autoCommit, partitions: [0] })
+    const name = 'stream'
+    const consumer = manual(name, { partitions: [0] })
     const writev = callbackify(async (chunks) => {
       const batch = chunks.map(({ chunk }) => chunk)
       if (batch[0].offset > 0) throw new Error('database is down')
@@ -60,9 +60,7 @@ describe.each([undefined, false])('with autoCommit: %s', (autoCommit) => {
     expect((await consumer.next()).done).toBe(true)
     expect(await stored(name)).toEqual({ 0: 1 })
   })
-})
 
-describe('without automatic commits', () => {
   test('commits work after the loop, in any order, until the name is taken over', async () => {
     const consumer = manual('late')
     const records = (await take(consumer, 12)).filter(({ partition }) => partition === 1)
@@ -76,7 +74,7 @@ describe('without automatic commits', () => {
     expect(await stored('late')).toEqual({ 0: 0, 1: 4 })
   })
 
-  test("only the consumer's own records can be committed, or all without an argument", async () => {
+  test("only the consumer's own records can be committed, or the passed ones without an argument", async () => {
     await using consumer = manual('strict', { partitions: [0] })
     const [{ value: own }] = await Promise.all([consumer.next(), consumer.next(), consumer.next()])
     const [foreign] = await take(open({}, 'other'), 1)
@@ -86,67 +84,71 @@ describe('without automatic commits', () => {
     await consumer.commit([])
     expect(await stored('strict')).toEqual({ 0: 0 })
     await consumer.commit()
-    expect(await stored('strict')).toEqual({ 0: 3 })
+    expect(await stored('strict')).toEqual({ 0: 2 })
   })
 })
 
-describe('with automatic commits', () => {
-  test('commit works as a callback', async () => {
-    await using consumer = open({ name: 'auto', partitions: [0] })
-    for (const result of [undefined, 'SIGTERM', [null], { partition: 9, offset: 99 }]) {
-      const { value } = await consumer.next()
-      await Promise.resolve(result).then(consumer.commit.bind(consumer))
-      expect(await stored('auto')).toEqual({ 0: value.offset + 1 })
-    }
-  })
-
-  test.each([
-    ['without', 0],
-    ['after', 1],
-  ])('passing records %s a bare commit undoes the unconfirmed commits', async (name, confirmed) => {
-    await using consumer = open({ name, partitions: [0] })
-    const { value: first } = await consumer.next()
-    if (confirmed > 0) await consumer.commit()
-    await consumer.next()
-    await consumer.next()
-    await waitFor('the automatic commit', async () => (await stored(name))[0] === 2)
-    await consumer.commit([])
-    expect(await stored(name)).toEqual({ 0: confirmed })
-    await consumer.commit(first)
-    await take(consumer, 2)
-    expect(await stored(name)).toEqual({ 0: 1 })
-  })
+test('a consumer with a name must choose how it commits', () => {
+  expect(() => open({ name: 'undecided' })).toThrow('requires autoCommit: pass true if')
 })
 
-describe.each([undefined, false])('with autoCommit: %s, a commit after the loop', (autoCommit) => {
-  async function offsetAfter(title: string, handle) {
-    const name = `${title}-${autoCommit}`
-    const consumer = open({ name, autoCommit, partitions: [0] })
-    const run = async () => {
-      for await (const record of consumer) await handle(record, consumer)
-    }
-    const outcome = await run().catch(({ message }) => message)
-    await consumer.commit()
-    return [outcome, (await stored(name))[0]]
+test('with automatic commits, commit works as a callback', async () => {
+  await using consumer = open({ name: 'auto', autoCommit: true, partitions: [0] })
+  for (const result of [undefined, 'SIGTERM', [null], { partition: 9, offset: 99 }]) {
+    const { value } = await consumer.next()
+    await Promise.resolve(result).then(consumer.commit.bind(consumer))
+    expect(await stored('auto')).toEqual({ 0: value.offset })
   }
+})
 
-  test('leaves out the record that threw', async () => {
-    const handle = ({ offset }) => offset === 2 && Promise.reject(new Error('failed'))
-    expect(await offsetAfter('threw', handle)).toEqual(['failed', 2])
+/** Runs a loop and then a bare commit. Returns the loop's error message and the stored offset. */
+async function offsetAfter(title: string, autoCommit: boolean, handle) {
+  const name = `${title}-${autoCommit}`
+  const consumer = open({ name, autoCommit, partitions: [0] })
+  const run = async () => {
+    for await (const record of consumer) await handle(record, consumer)
+  }
+  const outcome = await run().catch(({ message }) => message)
+  await consumer.commit()
+  return [outcome, (await stored(name))[0]]
+}
+
+const failAt = async (failing: number, { offset }) => {
+  if (offset === failing) throw new Error('failed')
+}
+
+describe.each([true, false])('with autoCommit: %s, a bare commit', (autoCommit) => {
+  test('in an inner finally leaves out the record that threw', async () => {
+    const handle = (record, consumer) => failAt(2, record).finally(() => consumer.commit())
+    expect(await offsetAfter('inner', autoCommit, handle)).toEqual(['failed', 2])
   })
 
-  test('leaves out the batch that failed', async () => {
-    const handle = (record, consumer) => {
-      if (record.offset === 4) throw new Error('failed')
-      return record.offset === 1 && consumer.commit([record])
+  test('during a shutdown leaves out the record that then throws', async () => {
+    const handle = async (record, consumer) => {
+      if (record.offset === 2) await consumer.close().then(() => consumer.commit())
+      await failAt(2, record)
     }
-    expect(await offsetAfter('failed', handle)).toEqual(['failed', 2])
+    expect(await offsetAfter('closing', autoCommit, handle)).toEqual(['failed', 2])
   })
 
-  test('includes the record that was finished during a shutdown', async () => {
+  test('after the loop includes the record that was finished during a shutdown', async () => {
     const handle = ({ offset }, consumer) => offset === 2 && consumer.close()
-    expect(await offsetAfter('closed', handle)).toEqual([undefined, 3])
+    expect(await offsetAfter('closed', autoCommit, handle)).toEqual([undefined, 3])
   })
+})
+
+test.each([
+  ['the first batch', 1, 0, 1],
+  ['a later batch', 3, 2, 0],
+])('a bare commit leaves out %s if it fails', async (_name, failing, offset, warnings) => {
+  const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => warning.mockRestore())
+  const handle = async (record, consumer) => {
+    await failAt(failing, record)
+    if (record.offset % 2 === 1) await consumer.commit()
+  }
+  expect(await offsetAfter(`batch${failing}`, false, handle)).toEqual(['failed', offset])
+  expect(warning).toHaveBeenCalledTimes(warnings)
 })
 
 test('given offsets apply until some are stored, and wrong ones are not stored', async () => {

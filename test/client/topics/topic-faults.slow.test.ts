@@ -266,7 +266,7 @@ describe('a consumer', () => {
   test('reports records that expired in partitions that it had not read', async () => {
     const topic = new FakeTopic(numbers(2))
     topic.firstOffset = 1
-    const first = topic.client.topics.consumer('t', { name: 'c' })
+    const first = topic.client.topics.consumer('t', { name: 'c', autoCommit: true })
     await first.ready()
     await first.close()
     Object.assign(topic, {
@@ -274,7 +274,14 @@ describe('a consumer', () => {
       logs: [numbers(4), numbers(4)].map((log) => log.map((text) => Buffer.from(text))),
     })
     const gaps: unknown[] = []
-    await take(topic.client.topics.consumer('t', { name: 'c', onGap: (gap) => gaps.push(gap) }), 2)
+    await take(
+      topic.client.topics.consumer('t', {
+        name: 'c',
+        autoCommit: true,
+        onGap: (gap) => gaps.push(gap),
+      }),
+      2,
+    )
     expect(gaps).toEqual([
       { partition: 0, from: 1, to: 3 },
       { partition: 1, from: 0, to: 3 },
@@ -283,11 +290,13 @@ describe('a consumer', () => {
 
   test('waits out temporary errors when it starts and commits', async () => {
     const topic = new FakeTopic(['a'])
-    await using consumer = topic.client.topics.consumer('t', { name: 'c' })
-    for (const step of [() => consumer.next(), () => consumer.commit()]) {
+    await using consumer = topic.client.topics.consumer('t', { name: 'c', autoCommit: true })
+    const despiteErrors = async (step) => {
       topic.errors.push(new MetastoreError('deadline-exceeded'), new MetastoreError('unreachable'))
-      await Promise.all([step(), topic.run(300)])
+      return (await Promise.all([step(), topic.run(300)]))[0]
     }
+    const { value } = await despiteErrors(() => consumer.next())
+    await despiteErrors(() => consumer.commit(value))
     expect(JSON.parse(String(topic.stored?.value)).offsets).toEqual({ 0: 1 })
   })
 
@@ -343,7 +352,11 @@ describe('a consumer that starts at latest', () => {
   async function start(offlineMs: number) {
     const topic = new FakeTopic(['old'], ['old'])
     topic.offline.add(1)
-    const consumer = topic.client.topics.consumer('t', { name: 'c', start: 'latest' })
+    const consumer = topic.client.topics.consumer('t', {
+      name: 'c',
+      autoCommit: true,
+      start: 'latest',
+    })
     onTestFinished(() => consumer.close())
     const [ready, failed] = [vi.fn(), vi.fn()]
     void consumer.ready().then(ready, failed)
@@ -386,10 +399,10 @@ test('commits that outlast timeoutMs warn once, and keep waiting', async () => {
   const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
   onTestFinished(() => warning.mockRestore())
   const topic = new FakeTopic(['a'])
-  await using consumer = topic.client.topics.consumer('t', { name: 'c' })
-  await Promise.all([consumer.next(), topic.run(200)])
+  await using consumer = topic.client.topics.consumer('t', { name: 'c', autoCommit: true })
+  const [{ value }] = await Promise.all([consumer.next(), topic.run(200)])
   topic.errors.push(...Array(1000).fill(new MetastoreError('no-leader')))
-  const commits = Promise.all([consumer.commit(), consumer.commit()])
+  const commits = Promise.all([consumer.commit(value), consumer.commit()])
   await topic.clock.advance(9000)
   expect(warning).not.toHaveBeenCalled()
   await topic.clock.advance(30_000)

@@ -20,9 +20,9 @@ describe.each(ways)('topics (%s)', (way) => {
     await using producer = topics.producer('t')
     const sent = await Promise.all([10, 11, 12].map((value) => producer.send(value)))
     expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2])
-    await take(topics.consumer('t', { name: 'c' }), 2)
+    await take(topics.consumer('t', { name: 'c', autoCommit: true }), 2)
     // The loop was left while it handled the second record.
-    expect(await take(topics.consumer('t', { name: 'c' }), 1)).toEqual([
+    expect(await take(topics.consumer('t', { name: 'c', autoCommit: true }), 1)).toEqual([
       { partition: 0, offset: 1, value: 11 },
     ])
     expect(await served.client.json().get('app/__consumers/t/c')).toMatchObject({

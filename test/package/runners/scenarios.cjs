@@ -117,7 +117,9 @@ module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mo
 
       await client.topics.create('visits')
       await closing(client.topics.producer('visits')).send('home')
-      const consumer = closing(client.topics.consumer('visits', { name: 'statistics' }))
+      const consumer = closing(
+        client.topics.consumer('visits', { name: 'statistics', autoCommit: true }),
+      )
       expect((await consumer.next()).value).toMatchObject({ value: 'home' })
 
       await client.lock('lock')

@@ -22,7 +22,7 @@ async function commitNext(consumer): Promise<string> {
 }
 
 async function runOnce({ topics }): Promise<string> {
-  await using consumer = topics.consumer('orders', { name: 'mailer' })
+  await using consumer = topics.consumer('orders', { name: 'mailer', autoCommit: true })
   return await commitNext(consumer)
 }
 
@@ -57,7 +57,11 @@ test.each(releases)('a consumer resumes and goes back on $version', async ({ com
 
   const gaps = []
   const onGap = (gap) => gaps.push(gap)
-  await using consumer = client.topics.consumer('orders', { name: 'mailer', onGap })
+  await using consumer = client.topics.consumer('orders', {
+    name: 'mailer',
+    autoCommit: true,
+    onGap,
+  })
   await consumer.ready()
   const earlier = await client.get(key)
   expect(await commitNext(consumer)).toBe('b')

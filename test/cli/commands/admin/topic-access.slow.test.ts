@@ -35,10 +35,10 @@ async function readableBy(user) {
 
 /** Returns the next record of a named consumer, and stores its offset. */
 async function consumeOne(client, topic) {
-  const consumer = client.topics.consumer(topic, { name: 'worker' })
-  for await (const { value } of consumer) {
-    await consumer.commit()
-    return value
+  const consumer = client.topics.consumer(topic, { name: 'worker', autoCommit: true })
+  for await (const record of consumer) {
+    await consumer.commit(record)
+    return record.value
   }
 }
 

@@ -55,10 +55,10 @@ test.each(Object.entries(remedies))(
     const prefix = `shop${++count}/`
     const shop = server.client.namespace(prefix)
     async function next(name, start) {
-      const consumer = shop.topics.consumer('orders', { name, start })
-      for await (const { value } of consumer) {
-        await consumer.commit()
-        return value
+      const consumer = shop.topics.consumer('orders', { name, autoCommit: true, start })
+      for await (const record of consumer) {
+        await consumer.commit(record)
+        return record.value
       }
     }
     await next('absent', 'earliest')
@@ -83,9 +83,13 @@ test.each(Object.entries(remedies))(
 
 test('undo says how to rewind a consumer that has restarted since, and repairs overwritten offsets', async () => {
   const key = '__consumers/orders/restarted'
-  const consumer = server.client.topics.consumer('orders', { name: 'restarted', start: 'earliest' })
-  for await (const _ of consumer) {
-    await consumer.commit()
+  const consumer = server.client.topics.consumer('orders', {
+    name: 'restarted',
+    autoCommit: true,
+    start: 'earliest',
+  })
+  for await (const record of consumer) {
+    await consumer.commit(record)
     break
   }
   const saved = await server.client.get(key)

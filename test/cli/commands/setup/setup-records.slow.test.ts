@@ -26,11 +26,15 @@ test.each([false, true])(
       await using client = connect(`https://${cluster.host('a')}:${cluster.port}`, {
         tls: { caFile, certFile, keyFile },
       })
-      const consumer = client.topics.consumer('orders', { name: 'billing', start: 'earliest' })
+      const consumer = client.topics.consumer('orders', {
+        name: 'billing',
+        autoCommit: true,
+        start: 'earliest',
+      })
       const values: unknown[] = []
-      for await (const { value } of consumer) {
-        await consumer.commit()
-        if (values.push(value) === count) break
+      for await (const record of consumer) {
+        await consumer.commit(record)
+        if (values.push(record.value) === count) break
       }
       return values
     }

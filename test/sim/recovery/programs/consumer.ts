@@ -126,7 +126,7 @@ class Worker {
       this.note(`goes from ${from} to ${to} in partition ${partition}`)
       next.set(partition, to)
     }
-    const options = { name: this.name, onGap: hasOnGap ? onGap : undefined }
+    const options = { name: this.name, autoCommit: true, onGap: hasOnGap ? onGap : undefined }
     const consumer = this.connected.client.topics.consumer(this.topic, options)
     for await (const record of consumer) {
       const { partition, offset, value } = record
@@ -140,7 +140,8 @@ class Worker {
     throw new Error('the loop has ended')
   }
 
-  private async handle(consumer: Consumer<string>, { value }: TopicRecord<string>): Promise<void> {
+  private async handle(consumer: Consumer<string>, record: TopicRecord<string>): Promise<void> {
+    const { value } = record
     const { client } = this.connected
     const { reconnects } = this
     const wasInterrupted = this.interrupted.has(value)
@@ -151,7 +152,7 @@ class Worker {
     const isExcused = wasInterrupted || this.stage.oracle.records.mayBeReverted(value)
     if (isDone && !isExcused && reconnects === this.reconnects) this.repeated.push(value)
     await this.persist(() => client.put(this.key('work', value), ''))
-    await consumer.commit()
+    await consumer.commit(record)
     await this.persist(() => client.put(this.key('done', value), ''))
     const isDoubtful = this.hasJustReconnected || (isDone && wasInterrupted)
     this.hasJustReconnected = reconnects !== this.reconnects
