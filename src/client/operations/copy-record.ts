@@ -1,6 +1,7 @@
 import { excerpt } from '../../base/encoding/quoting.js'
 import type { KeyValue } from '../../wire/index.js'
 import { isEqual, type KeyPair } from './key-pairs.js'
+import type { LogRelation } from './log-mark.js'
 
 /** How many of the newest keys are remembered, at least. */
 const maxKeys = 128
@@ -12,15 +13,15 @@ type Write = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version'>
 /** What the source looks like now, apart from its keys. */
 export interface SourceState {
   readonly revision: number
-  /** Whether it has keys, the same cluster ID, and no known fault but missing history. */
-  readonly seemsCompacted: boolean
+  /** Whether its Raft log is the one that was copied from. */
+  readonly log: LogRelation
   /** Whether its history has contradicted the copy, so that equal writes prove nothing. */
   readonly hasGoneBack: boolean
 }
 
 /**
  * What a mirror has copied. Without the source's history, it decides whether a new full copy could
- * discard the only copy of a write. The cluster ID cannot: a restore may keep it.
+ * discard the only copy of a write.
  */
 export class CopyRecord {
   /** The destination has every source change up to here. It is 0 until the first copy is complete. */
@@ -82,17 +83,21 @@ export class CopyRecord {
         if (revision >= (missing?.revision ?? 0)) missing = { key, revision }
       }
     }
-    if (missing === undefined) return undefined
+    if (missing === undefined || source.log === 'continued') return undefined
     if (!source.hasGoneBack && kept > 0 && missing.revision <= kept) return undefined
     // The revisions continue, with room for the one deletion. A restore skips or reuses them.
     const isSeamless = source.revision > this.revision && resumed <= this.revision + 2
-    if (source.seemsCompacted && isSeamless) return undefined
+    if (source.log === 'unknown' && isSeamless) return undefined
     return `the source may have lost a write to ${quote(missing.key)}, and has no history that shows otherwise`
   }
 
   /** Finds what no later change at the same source explains. Leased keys come and go on both sides. */
   #conflictOf(pair: KeyPair): string | undefined {
     const { key, original, copy } = pair
+    const known = this.#newest.get(key.toString('latin1'))
+    if (original && known && this.#hasReusedRevisions(original, known)) {
+      return `the source has gone back, and written ${quote(key)} since`
+    }
     if (isEqual(pair)) return undefined
     if (copy !== undefined && !this.#isOwnWrite(copy.modRevision)) {
       return `another client has written ${quote(key)} at the destination`
@@ -103,10 +108,16 @@ export class CopyRecord {
         ? `the source has gone back, or another client has deleted ${quote(key)} at the destination`
         : undefined
     }
-    const known = this.#newest.get(key.toString('latin1'))
     return original.modRevision <= Math.max(this.revision, known?.modRevision ?? 0)
       ? `the source has lost a write to ${quote(key)}`
       : undefined
+  }
+
+  /** Whether a key has more new versions than there were revisions since it was copied. */
+  #hasReusedRevisions(original: KeyValue, known: Write): boolean {
+    const revisions = original.modRevision - Math.max(this.revision, known.modRevision)
+    const versions = original.version - known.version
+    return original.createRevision === known.createRevision && versions > Math.max(revisions, 0)
   }
 
   #isOwnWrite(revision: number): boolean {

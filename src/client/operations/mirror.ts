@@ -9,7 +9,7 @@ import { isTemporary } from '../../base/errors/error-kinds.js'
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import { isReservedKey } from '../../domain/keys/reserved-keys.js'
-import { TopicsService } from '../../wire/generated/services.js'
+import { MaintenanceService, TopicsService } from '../../wire/generated/services.js'
 import {
   deleteOp,
   type Event,
@@ -19,6 +19,7 @@ import {
   type RangeRequest,
   type RangeResponse,
   type RequestOp,
+  type StatusResponse,
 } from '../../wire/index.js'
 import { readPages, type StoreCalls } from '../concurrency/index.js'
 import { Retries } from '../concurrency/retries.js'
@@ -27,6 +28,7 @@ import type { RemoteStore } from '../transport/remote-store.js'
 import { CopyRecord } from './copy-record.js'
 import { DestinationCheck, DestinationLostError } from './destination-check.js'
 import { type Difference, differenceOf, isEqual, type KeyPair, pairsOf } from './key-pairs.js'
+import { type LogMark, markOf, relationOf, statusIfAllowed } from './log-mark.js'
 import { MirrorBatch } from './mirror-batch.js'
 import { MirrorLeases } from './mirror-leases.js'
 import { RecentWrites } from './recent-writes.js'
@@ -96,6 +98,8 @@ export class Mirror {
   readonly #withTopics = new Set<RemoteStore>()
   readonly #leases: MirrorLeases
   #sourceCluster: bigint | undefined
+  /** The source's log when it was last known to have the copied changes. */
+  #sourceMark: LogMark | undefined
   /** The source's changes up to here are copied or batched. */
   #position: Position = { revision: 0, keyCount: 0 }
   #session: LiveSession | undefined
@@ -198,8 +202,10 @@ export class Mirror {
     let restart: Error | undefined
     for (;;) {
       try {
+        const status = await this.#retry(() => this.#sourceStatus())
         const counted = await this.#countSource()
         if (restart && !mayOverwrite) await this.#requireSafeCopy(counted, restart)
+        this.#sourceMark = markOf(status, counted.header?.revision ?? 0)
         await this.#copy(counted)
         this.#isFollowing = true
         return await this.#follow()
@@ -244,7 +250,10 @@ export class Mirror {
     const revision = header?.revision ?? 0
     const hasSameId = header?.clusterId === this.#sourceCluster
     const hasGoneBack = hasSameId && hasCode(restart, 'cluster-mismatch')
-    const state = { revision, hasGoneBack, seemsCompacted: hasSameId && !hasGoneBack && count > 0 }
+    const mark = markOf(await this.#retry(() => this.#sourceStatus()), revision)
+    const mayBeSame = hasSameId && !hasGoneBack && count > 0
+    const log = mayBeSame ? relationOf(this.#sourceMark, mark) : 'replaced'
+    const state = { revision, hasGoneBack, log }
     const risk = await this.#record.findRisk(this.#pairs(revision), state)
     if (risk === undefined) return
     throw new OverwriteNeededError(
@@ -254,6 +263,18 @@ export class Mirror {
 
   #countSource(): Promise<RangeResponse> {
     return this.#read(this.#options.source, { ...this.#options.range, countOnly: true })
+  }
+
+  #sourceStatus(signal: CancelSignal = this.#halted): Promise<StatusResponse | undefined> {
+    const options = { signal, repeatable: true }
+    return statusIfAllowed(this.#options.source.call(MaintenanceService.status, {}, options))
+  }
+
+  /** `signal` aborts on a disconnect, after which another history could respond. */
+  async #markSource(read: Read, signal: CancelSignal): Promise<void> {
+    const status = await this.#sourceStatus(signal)
+    const { header } = await read({ key: this.#options.range.key, countOnly: true })
+    if (status && !signal.aborted) this.#sourceMark = markOf(status, header?.revision ?? 0)
   }
 
   /** Syncs the destination to the revision of a count. */
@@ -343,6 +364,8 @@ export class Mirror {
         },
         flush: () => this.#batch.flush(),
         confirm: async () => {
+          // The earlier mark stays valid, and the session's own reads report an outage.
+          this.#markSource(read, source).catch(() => {})
           await this.#destinationCheck.confirm(
             (request) => this.#read(destination, request, source),
             range.key,

@@ -230,12 +230,74 @@ describe('without --overwrite, a source', () => {
       source.write(changes)
       await clock.advance(3000)
     }
-    Object.assign(source, { clusterId }).restore(source.revision, bump)
+    source.disconnect()
+    if (bump > 0) Object.assign(source, { clusterId }).restore(source.revision, bump)
+    else source.term++
     for (const changes of written) source.write(changes)
     source.compacted = source.revision
     await clock.advance(5000)
     expectCaughtUp()
     expect(copies()).toBe(1)
+  })
+
+  const others = Array(5).fill({ b: '' })
+
+  /** Copies `a/2`. Unseen, `change` then runs, and the source writes and compacts. */
+  async function compactAfter(change, written, prepare?) {
+    const mirror = await start(prepare)
+    const { source, clock } = mirror
+    for (const changes of [...others, { 'a/2': 'x' }]) source.write(changes)
+    await clock.advance(3000)
+    source.disconnect()
+    change(source)
+    for (const changes of written) source.write(changes)
+    source.compacted = source.revision
+    await clock.advance(5000)
+    return mirror
+  }
+
+  test.each([
+    ['deletes the newest key', [{ 'a/2': undefined }]],
+    ['re-creates the newest key', [{ 'a/2': undefined }, { 'a/2': 'y' }]],
+    ['replaces every key', [{ 'a/1': undefined, 'a/2': undefined }, { 'a/3': 'x' }]],
+  ])('that %s long before a compaction is followed', async (_name, written) => {
+    const { expectCaughtUp, copies } = await compactAfter(() => {}, [...others, ...written])
+    expectCaughtUp()
+    expect(copies()).toBe(1)
+  })
+
+  test('that has elected a leader earlier is followed through a compaction', async () => {
+    const { source, clock, expectCaughtUp } = await start()
+    source.term++
+    await clock.advance(3000)
+    source.disconnect()
+    for (const changes of [...others, { 'a/1': undefined, 'a/2': 'x' }]) source.write(changes)
+    source.compacted = source.revision
+    await clock.advance(5000)
+    expectCaughtUp()
+  })
+
+  test('that denies its status is followed as far as its keys show', async () => {
+    const deny = (source) => Object.assign(source, { deniesStatus: true })
+    const written = [{ 'a/1': undefined }, ...others]
+    const { expectCaughtUp } = await compactAfter(() => {}, written, deny)
+    expectCaughtUp()
+  })
+
+  const oldDisk = (term) => (source) =>
+    Object.assign(source, { term, history: source.history.slice(0, 3) })
+  const outrun = [...others, ...others, ...others]
+
+  test.each([
+    ['is restored', (source) => source.restore(2), outrun],
+    ['is restored, and resumes', (source) => source.restore(7), [{ b: '' }, { 'a/3': 'x' }, {}]],
+    ['starts on an old disk', oldDisk(3), outrun],
+    ['starts on an old disk in an earlier term', oldDisk(1), outrun],
+    ['starts on an old disk in the same term', oldDisk(2), Array(15).fill({ 'a/1': 'busy' })],
+  ])('that %s before a compaction changes nothing', async (_name, change, written) => {
+    const { destination, log } = await compactAfter(change, written)
+    expect(destination.contents).toEqual({ 'a/1': 'old', 'a/2': 'x', own: 'kept' })
+    expect(log.at(-1)).toMatch(/^incomplete: .*--overwrite/)
   })
 
   test('that compacts during the first copy is followed', async () => {

@@ -2,6 +2,7 @@ import { expect, onTestFinished } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { Mirror } from '../../../src/client/operations/mirror.js'
+import { MaintenanceService } from '../../../src/wire/generated/services.js'
 import { EventType } from '../../../src/wire/index.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'
 
@@ -22,6 +23,10 @@ class ScriptedServer {
   /** The events of each revision. */
   history = [[], []]
   compacted = 0
+  term = 2
+  /** The Raft index minus the revision. */
+  surplus = 5
+  deniesStatus = false
   isDown = false
   holdsEvents = false
   maxBytes = Number.POSITIVE_INFINITY
@@ -88,6 +93,7 @@ class ScriptedServer {
     this.disconnect()
     this.history = [...this.history.slice(0, revision + 1), ...Array(bump).fill([])]
     this.compacted = bump > 0 ? this.revision : 0
+    this.surplus = 5 - this.revision
   }
 
   async admit(signal) {
@@ -125,9 +131,11 @@ class ScriptedServer {
     return { header: { revision: this.revision } }
   }
 
-  /** The only other request is for a lease's TTL. */
-  async call() {
-    return { grantedTtl: 9 }
+  /** The only other requests are for the status and a lease's TTL. */
+  async call(method) {
+    if (method !== MaintenanceService.status) return { grantedTtl: 9 }
+    if (this.deniesStatus) throw new MetastoreError('permission-denied')
+    return { raftTerm: this.term, raftIndex: this.revision + this.surplus }
   }
 
   async leaseGrant() {

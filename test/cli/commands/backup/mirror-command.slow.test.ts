@@ -131,6 +131,15 @@ test('resumes after a disconnect, and copies again if history was compacted', as
   line.isCut = false
   await expectEqual(source, destination)
   expect(mirror.printed).toContain('copying again: ')
+
+  // No key is left that shows the last copied write.
+  line.cut()
+  for (const value of 'xyz') await source.client.put('e', value)
+  await source.client.delete('e')
+  await source.client.delete('d')
+  await source.store.compact({ revision: source.store.header().revision })
+  line.isCut = false
+  await expectEqual(source, destination)
 })
 
 test('the switch-over in the manual leaves a complete destination, also after an outage', async () => {
