@@ -26,7 +26,7 @@ test('a member of another cluster is rejected, while the cluster keeps serving',
   ]
   for (const spec of others) {
     const dataDirectory = `${folder.path}/new-${spec.name}`
-    await cluster.start(spec, { dataDirectory, flags: flagsOf(spec) })
+    await cluster.start(spec, { dataDirectory, flags: [...flagsOf(spec), '--confirm-first-start'] })
   }
   await clients.converged(others)
 

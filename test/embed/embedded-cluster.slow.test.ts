@@ -1,5 +1,5 @@
 import { Etcd3 } from 'etcd3'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { openLogger } from '../../src/cli/serve/logging.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { longElectionTimeoutMs } from '../support/cluster-processes.js'
@@ -95,10 +95,25 @@ test('every member logs the leader and each leader change', async () => {
   await Promise.all(servers.map((server) => server.close()))
 })
 
+test('members can be awaited in turn, and a warning says how to go on without the last', async () => {
+  const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  onTestFinished(() => emitWarning.mockRestore())
+  const options = { initialCluster: await parseInitialMembers(), waitClusterReadyTimeoutMs: 1 }
+  await using a = await createMetastore({ ...options, name: 'a' })
+  await using _b = await createMetastore({ ...options, name: 'b' })
+  const warning = /creating a cluster; c: .*once with settings\['confirm-first-start'\]/s
+  await waitFor('the warning', () => emitWarning.mock.calls.some(([text]) => warning.test(text)))
+  expect(a.store.getRaftStatus().leaderId).toBe(0n)
+  await using c = await createMetastore({ ...options, name: 'c' })
+  await a.client.put('key', 'value')
+  expect(await c.client.get('key')).toBe('value')
+})
+
 test('an initial member can start later than the others, but cannot restart without its data', async () => {
   const initialCluster = await parseInitialMembers()
-  const start = (name: string) => createMetastore({ name, initialCluster })
-  const initialMembers = await Promise.all(['a', 'b'].map(start))
+  const start = (name: string, settings = {}) => createMetastore({ name, initialCluster, settings })
+  const confirmed = { 'confirm-first-start': true }
+  const initialMembers = await Promise.all(['a', 'b'].map((name) => start(name, confirmed)))
   await initialMembers[0]?.store.put({ key: Buffer.from('key'), value: Buffer.from('value') })
 
   const late = await start('c')

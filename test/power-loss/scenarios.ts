@@ -164,6 +164,7 @@ async function startPeers(subject: Subject) {
     (['a', 'b'] as const).map((name, at) =>
       startSmallMember([
         ...flagsOf(name),
+        '--confirm-first-start',
         `--engine=${subject.engine}`,
         `--data-dir=${join(subject.disk.scratch, name)}`,
         `--listen-peer-urls=${urls[name]}`,

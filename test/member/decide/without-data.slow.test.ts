@@ -280,13 +280,14 @@ test('no in-process request is served before the data arrives', async () => {
 
 test('in-process requests continue once it has, and a late member does not write its seed', async () => {
   const start = await embeddedCluster()
-  const { store, client } = await start('a')
+  const confirmed = { settings: { 'confirm-first-start': true } }
+  const { store, client } = await start('a', confirmed)
   const responses = []
   store.watch({ send: (response) => responses.push(response) > 0 }).create({ key: 'key' })
   const written = client.put('key', 'value')
   await client.status()
   expect(responses).toEqual([])
-  await start('b')
+  await start('b', confirmed)
   await written
   await waitFor('the event', () => responses.some(({ events }) => events.length > 0))
   const late = await start('c', { seed: { key: 'seed' } })

@@ -92,7 +92,8 @@ test('a member of another cluster causes no election', async () => {
   const stranger = 'c'
   cluster.kill(stranger)
   for (const name of 'ab') cluster.wipeDisk(name)
-  for (const name of 'ab') cluster.launch(name, ['--initial-cluster-token=another'])
+  for (const name of 'ab')
+    cluster.launch(name, ['--initial-cluster-token=another', '--confirm-first-start'])
   const [leader, other] = await leaderFirst(cluster)
   const { term } = cluster.store(leader).getRaftStatus()
   await cluster.start(stranger)
