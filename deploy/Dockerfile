@@ -42,8 +42,6 @@ ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=838
 ENV ETCD_DATA_DIR=/data ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 # Applies only to a single member that starts empty, so existing history is never compacted unasked.
 ENV ETCD_INITIAL_AUTO_COMPACTION_RETENTION=168h
-# Old history makes room for writes, unless the cluster was created without this setting.
-ENV ETCD_EARLY_COMPACTION=new-cluster
 VOLUME /data
 EXPOSE 2379 2380
 HEALTHCHECK CMD ["metastore", "healthcheck"]

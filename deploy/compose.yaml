@@ -21,8 +21,6 @@ x-settings: &settings
   ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
   ETCD_INITIAL_CLUSTER: metastore-1=http://metastore-1:2380,metastore-2=http://metastore-2:2380,metastore-3=http://metastore-3:2380
   ETCD_AUTO_COMPACTION_RETENTION: 168h
-  # Old history makes room for writes, unless the cluster was created without this setting.
-  ETCD_EARLY_COMPACTION: new-cluster
   # A member whose volume is lost rejoins. A container never starts before its volume is mounted, so a short wait is enough.
   ETCD_AUTO_REPLACE: "true"
   ETCD_AUTO_REPLACE_AFTER: 5s

@@ -78,9 +78,6 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - name: DOMAIN
               value: metastore-members.$(POD_NAMESPACE).svc
-            # Old history makes room for writes, unless the cluster was created without this setting.
-            # Unlike a flag, a variable does not stop an earlier release from starting.
-            - { name: ETCD_EARLY_COMPACTION, value: new-cluster }
           args:
             - --name=$(POD_NAME)
             - --data-dir=/data/metastore

@@ -422,6 +422,11 @@ export class ReplicatedStore implements Store {
     return gaps.lastWritten(revision) <= Math.max(1, Math.min(raised, restoredRevision))
   }
 
+  get hasHistory(): boolean {
+    const { revision, compactedRevision, gaps } = this.#parts.state.keyValues
+    return gaps.lastWritten(revision) > Math.max(1, compactedRevision)
+  }
+
   memoryStatus(): MemoryStatus {
     return this.#parts.memoryGuard.status()
   }

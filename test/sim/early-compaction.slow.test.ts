@@ -9,12 +9,8 @@ import { openSimulatedMember } from './simulated-member.js'
 import { bucketUrl, readerOf } from './world/bucket.js'
 
 const minuteMs = 60_000
-const base = [
-  '--auto-compaction-retention=168h',
-  '--heartbeat-interval=1000',
-  '--election-timeout=5000',
-]
-const ifNew = '--early-compaction=new-cluster'
+const base = ['--heartbeat-interval=1000', '--election-timeout=5000']
+const retention = '--auto-compaction-retention=168h'
 /** Each has room for about twelve minutes of {@link churn}. */
 const smallMemory = '--memory-limit-bytes=1000000'
 const smallQuota = '--quota-backend-bytes=130000'
@@ -36,7 +32,7 @@ async function churn(cluster: SimulatedCluster, steps: number, stepMs = minuteMs
 }
 
 test('a follower makes room for itself', async () => {
-  const cluster = await SimulatedCluster.start({ flags: [...base, ifNew] })
+  const cluster = await SimulatedCluster.start({ flags: base })
   await cluster.stop('c')
   await cluster.converged()
   await cluster.start('c', [smallMemory])
@@ -47,7 +43,7 @@ test('a follower makes room for itself', async () => {
 })
 
 test('a restart does not delay making room within the quota', async () => {
-  const cluster = await startOne(ifNew, smallQuota)
+  const cluster = await startOne(retention, smallQuota)
   await churn(cluster, 9)
   expect(compactions(cluster)).toEqual([])
   cluster.kill('a')
@@ -57,7 +53,7 @@ test('a restart does not delay making room within the quota', async () => {
 })
 
 test('the last five minutes stay, and writes resume after them', async () => {
-  const cluster = await startOne(ifNew, smallMemory)
+  const cluster = await startOne(smallMemory)
   expect(await rejection(churn(cluster, 20, 1000))).toBe('no-space')
   await cluster.advance(4.5 * minuteMs)
   expect(compactions(cluster)).toEqual([])
@@ -66,9 +62,9 @@ test('the last five minutes stay, and writes resume after them', async () => {
 })
 
 test('an existing cluster keeps its history until its operator follows the warning', async () => {
-  const cluster = await startOne(smallMemory)
+  const cluster = await startOne(smallMemory, retention, '--early-compaction=off')
   await cluster.stop('a')
-  await cluster.start('a', [ifNew])
+  await cluster.start('a', ['--early-compaction=new-cluster'])
   expect(await rejection(churn(cluster, 15))).toBe('no-space')
   expect(statusOf(cluster).problems.findings[0].remedy).toContain('--early-compaction=on')
   await cluster.stop('a')
@@ -77,9 +73,25 @@ test('an existing cluster keeps its history until its operator follows the warni
   await churn(cluster, 1)
 })
 
-test('a new cluster without a retention keeps its history', async () => {
-  const cluster = await startOne(ifNew, smallMemory, '--auto-compaction-retention=0')
+test('a retention of 0 keeps all history, even if it is set later', async () => {
+  const cluster = await startOne(smallMemory)
+  await cluster.stop('a')
+  await cluster.start('a', ['--auto-compaction-retention=0'])
   expect(await rejection(churn(cluster, 15))).toBe('no-space')
+})
+
+// 0.10.0 stored this record for every new cluster.
+test('a cluster whose record asks for a retention keeps its history until it has one', async () => {
+  const cluster = new SimulatedCluster({ names: ['a'], flags: [...base, smallMemory] })
+  await cluster.start('a', ['--auto-compaction-retention=0'])
+  await cluster.advance(5000)
+  await cluster.stop('a')
+  await cluster.start('a', [])
+  expect(await rejection(churn(cluster, 15))).toBe('no-space')
+  await cluster.stop('a')
+  await cluster.start('a', [retention])
+  await cluster.advance(5000)
+  await churn(cluster, 1)
 })
 
 test('only an empty store, or one restored without history, is new', async () => {
@@ -94,7 +106,7 @@ test('only an empty store, or one restored without history, is new', async () =>
 
 test('a backup has no gap, and after a restore a broken one does not stop writes', async () => {
   const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous', '--restore-if-empty']
-  const cluster = await startOne(ifNew, smallMemory, ...backup)
+  const cluster = await startOne(retention, smallMemory, ...backup)
   await churn(cluster, 15)
   expect(statusOf(cluster).problems.findings).toEqual([])
   const { timelines } = await readCatalogue(readerOf(cluster.bucket.objects))

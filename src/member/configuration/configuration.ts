@@ -46,6 +46,8 @@ export interface Configuration extends PlainFields, ListenerConfiguration {
   readonly corruptionChecks: CorruptionCheckConfiguration
   /** Undefined if auto-compaction is disabled. */
   readonly autoCompaction: CompactionRetention | undefined
+  /** Whether `--auto-compaction-retention` is explicitly 0. */
+  readonly keepsAllHistory: boolean
   /** 0 if there is none, or if `--auto-compaction-retention` is set, even to 0. */
   readonly initialRetentionMs: number
   /** Undefined if scheduled backups are disabled. */

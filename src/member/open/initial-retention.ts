@@ -11,7 +11,7 @@ const markerName = 'initial-retention'
  * cannot know whether they have history, so `isNewCluster` is true only for a single member.
  */
 export async function withInitialRetention(
-  { configuration, environment: { disk, logger } }: Startup,
+  { configuration, environment: { disk } }: Startup,
   isNewCluster: boolean,
 ): Promise<MemberConfiguration> {
   const { initialRetentionMs: periodMs, dataDirectory } = configuration
@@ -25,8 +25,5 @@ export async function withInitialRetention(
   if (await files.exists(marker)) {
     return { ...configuration, autoCompaction: { mode: 'periodic', periodMs } }
   }
-  logger.warn(
-    'history is kept without limit; set --auto-compaction-retention, for example to 168h, or to 0 to keep it all',
-  )
   return configuration
 }

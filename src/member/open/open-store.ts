@@ -131,15 +131,14 @@ function memoryOptionsOf(options: MemberStoreOptions, rowCacheBytes: number): Me
 
 function earlyCompactionOf(options: MemberStoreOptions): OpenStoreOptions['earlyCompaction'] {
   const { configuration, identity, space } = options
-  const { earlyCompaction, autoCompaction } = configuration
+  const { earlyCompaction, autoCompaction, keepsAllHistory } = configuration
   const isForNewCluster = earlyCompaction === 'new-cluster'
-  // A deployment file's default must not override the choice to keep all history.
-  if (earlyCompaction === 'off' || (isForNewCluster && autoCompaction === undefined))
-    return undefined
+  if (earlyCompaction === 'off' || (isForNewCluster && keepsAllHistory)) return undefined
   // The memory engine's snapshots are stored with the WAL.
   const disk = space.disks.at(identity.engine === 'memory' ? -1 : 0)
   return {
     isForNewCluster,
+    hasRetention: autoCompaction !== undefined,
     disk: disk && (() => disk.roomForKeys),
   }
 }

@@ -1,5 +1,6 @@
 import { auditedSetup, auditStep } from '../../api/grpc/index.js'
 import { lazy } from '../../base/async/lazy.js'
+import type { BootstrapRecord } from '../../store/index.js'
 import { gateStep, type ProgramStore, type SetupStore, wrapStore } from '../../store/index.js'
 import type { Topics } from '../../topics/controller/index.js'
 import { clusterWaitOf } from '../cluster-wait.js'
@@ -40,11 +41,11 @@ export async function serveClients(
   const listenOnce = lazy(() => listen(data, extras))
   gate.awaitData(data.peers.directory.standing)
   observePeers(data)
-  let isNew: boolean | undefined
+  let settled: Pick<BootstrapRecord, 'compactsEarly'> | undefined
   const describe = () => {
     const { standing } = data.peers.directory
-    isNew ??= store.isNew(standing.restoredRevision)
-    return { ...standing, compactsEarly: isNew && configuration.earlyCompaction !== 'off' }
+    settled ??= earlyCompactionToRecord(data)
+    return { ...standing, ...settled }
   }
   const caughtUp = waitFor()
     .untilApplied(store)
@@ -144,4 +145,16 @@ function ownPeerUrls(
 ): readonly string[] {
   const urls = initialMembers.find(({ id }) => id === memberId)?.peerUrls ?? []
   return urls.length > 0 ? urls : initialAdvertisePeerUrls
+}
+
+/** History that a recovery has kept may be of a cluster that never compacted, so it needs a retention. */
+function earlyCompactionToRecord({
+  configuration,
+  store,
+  peers,
+}: OpenedData): Pick<BootstrapRecord, 'compactsEarly'> {
+  const { earlyCompaction, keepsAllHistory } = configuration
+  if (earlyCompaction === 'off' || !store.isNew(peers.directory.standing.restoredRevision))
+    return {}
+  return { compactsEarly: keepsAllHistory || store.hasHistory ? 'withRetention' : 'always' }
 }

@@ -25,6 +25,7 @@ type Shortage = 'memory' | 'quota' | 'disk'
 export interface EarlyCompactionOptions {
   /** Whether the bootstrap record has to allow it. */
   readonly isForNewCluster: boolean
+  readonly hasRetention?: boolean
   readonly disk?: (() => Room) | undefined
 }
 
@@ -82,8 +83,10 @@ export class EarlyCompactor {
   }
 
   #readSetting(): void {
-    const { engine, isForNewCluster } = this.#parts
-    this.isEnabled ||= !isForNewCluster || recordedBootstrap(engine)?.compactsEarly === true
+    if (this.isEnabled) return
+    const { engine, isForNewCluster, hasRetention = false } = this.#parts
+    const when = isForNewCluster ? recordedBootstrap(engine)?.compactsEarly : 'always'
+    this.isEnabled = when === 'always' || (when === 'withRetention' && hasRetention)
   }
 
   async #check(signal: CancelSignal): Promise<void> {

@@ -11,8 +11,8 @@ export interface BootstrapRecord {
   readonly directoryId: bigint
   /** The hash of the restored data that the cluster started from, or 0. */
   readonly restoredHash: number
-  /** Whether the cluster started without history and with `--early-compaction`. */
-  readonly compactsEarly?: boolean
+  /** When `--early-compaction=new-cluster` applies to the cluster. Undefined means never. */
+  readonly compactsEarly?: keyof typeof earlyCompactionFormats | undefined
 }
 
 export interface RecordedHistory {
@@ -32,7 +32,7 @@ export interface RecordedHistory {
 /** No member has this ID. */
 export const bootstrapRecordId = 0n
 /** The format is the fourth field, which format 1 lacks. */
-const earlyCompactionFormat = 2n
+const earlyCompactionFormats = { withRetention: 2n, always: 3n }
 
 /**
  * The record is stored as the peer URLs of member 0, because the first URLs that are published for a
@@ -41,7 +41,7 @@ const earlyCompactionFormat = 2n
 export function bootstrapCommand(record: BootstrapRecord): PublishMember {
   const { memberId, directoryId, restoredHash } = record
   const peerUrls = [memberId, directoryId, BigInt(restoredHash)].map(toHexId)
-  if (record.compactsEarly) peerUrls.push(toHexId(earlyCompactionFormat))
+  if (record.compactsEarly) peerUrls.push(toHexId(earlyCompactionFormats[record.compactsEarly]))
   return PublishMember.create({ memberId: bootstrapRecordId, peerUrls })
 }
 
@@ -51,6 +51,8 @@ export function recordedBootstrap(engine: Pick<Engine, 'get'>): BootstrapRecord 
   )
   if (fields === undefined) return undefined
   const [memberId = 0n, directoryId = 0n, restoredHash = 0n, format = 1n] = fields
-  const compactsEarly = format === earlyCompactionFormat
+  const compactsEarly = (['withRetention', 'always'] as const).find(
+    (each) => earlyCompactionFormats[each] === format,
+  )
   return { memberId, directoryId, restoredHash: Number(restoredHash), compactsEarly }
 }

@@ -19,7 +19,6 @@ describe('a value that etcd starts with', () => {
     '--snapshot-catchup-entries=0',
     '--auto-compaction-mode=',
     '--auto-compaction-retention=',
-    '--auto-compaction-mode=revision --auto-compaction-retention=0s',
     '--max-concurrent-streams=0',
     '--tls-min-version=',
     '--auth-token-ttl=0',
@@ -38,6 +37,7 @@ describe('a value that etcd starts with', () => {
 
   const revisions = '--auto-compaction-mode=revision --auto-compaction-retention'
   test.each([
+    [`${revisions}=0s`, { autoCompaction: undefined, keepsAllHistory: true }, 0],
     ['--corrupt-check-time=0', { corruptionChecks: { everythingMs: 0 } }, 0],
     ['--max-learners=0', { memberLimits: { maxLearners: 0 } }, 0],
     ['--log-level=Warning', { logLevel: 'warn' }, 0],

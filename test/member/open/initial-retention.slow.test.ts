@@ -7,7 +7,6 @@ import { waitFor } from '../../support/wait-for.js'
 const flag = '--initial-auto-compaction-retention=50ms'
 const start = (directory: string, ...flags: string[]) =>
   serveMember('--data-dir', directory, '--listen-client-urls=http://127.0.0.1:0', ...flags)
-const warns = ({ lines }: ServedMember) => JSON.stringify(lines).includes('kept without limit')
 
 /** Returns whether a revision is compacted by the time that a member with the flag has done so. */
 async function compacts(served: ServedMember): Promise<boolean> {
@@ -33,11 +32,9 @@ test('a new member compacts, also after a restart, unless it is told otherwise',
   for (const _ of ['first start', 'restart']) {
     await using served = await start(folder.path, flag)
     await waitFor('a compaction', () => compacts(served))
-    expect(warns(served)).toBe(false)
   }
   await using served = await start(folder.path, flag, '--auto-compaction-retention=0')
   expect(await compacts(served)).toBe(false)
-  expect(warns(served)).toBe(false)
 })
 
 test('data from before the flag keeps its history', async () => {
@@ -45,7 +42,6 @@ test('data from before the flag keeps its history', async () => {
   await (await start(folder.path)).member.close()
   await using served = await start(folder.path, flag)
   expect(await compacts(served)).toBe(false)
-  expect(warns(served)).toBe(true)
 })
 
 test('an empty member with peers keeps their history', async () => {
@@ -62,7 +58,6 @@ test('an empty member with peers keeps their history', async () => {
     )
   const members = await Promise.all([member('a', a), member('b', b)])
   await using first = members[0]
-  await using second = members[1]
+  await using _second = members[1]
   expect(await compacts(first)).toBe(false)
-  expect([first, second].map(warns)).toEqual([true, true])
 })

@@ -151,12 +151,18 @@ test('a watch sees what the restore itself changes', async () => {
   expect(await resume(cluster, saved + 1)).toBe('canceled')
 })
 
-test('a restored cluster counts as new, and so compacts early', async () => {
-  const flags = ['--auto-compaction-retention=168h', '--early-compaction=new-cluster']
-  const { cluster } = await withHistory('--auto-compaction-retention=168h')
-  await loseVolumes(cluster, [...flags, '--quota-backend-bytes=1500000'])
+test.for([
+  ['compacts early with a retention', ['--auto-compaction-retention=168h'], true],
+  ['keeps the restored history without a retention', [], false],
+] as const)('a restored cluster %s', async ([, flags, compacts]) => {
+  const { cluster } = await withHistory('--early-compaction=off')
+  await loseVolumes(cluster, [
+    ...flags,
+    '--early-compaction=new-cluster',
+    '--quota-backend-bytes=1500000',
+  ])
   await cluster.advance(6 * 60_000)
   for (let at = 0; at < 40; at++) await put(cluster, 'a', 'key', `${at}`.padEnd(10_000))
   await cluster.advance(60_000)
-  expect(cluster.logs('a', 'compacted history early to make room')).not.toEqual([])
+  expect(cluster.logs('a', 'compacted history early to make room').length > 0).toBe(compacts)
 })

@@ -18,8 +18,7 @@
   {{- $name := print "ETCD_" ($flag._0 | upper | replace "-" "_") }}
   {{- $variables = set $variables $name (ternary $flag._1 "true" (contains "=" .)) }}
 {{- end }}
-{{- /* The pod already has this one, and server-side apply rejects a duplicate. */}}
-{{- range $name, $value := omit $variables "ETCD_EARLY_COMPACTION" }}
+{{- range $name, $value := $variables }}
 - { name: {{ $name }}, value: {{ toJson $value }} }
 {{- end }}
 {{- end }}

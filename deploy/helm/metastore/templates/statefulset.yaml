@@ -73,9 +73,6 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # Old history makes room for writes, unless the cluster was created without this setting.
-            # Unlike a flag, a variable does not stop an earlier release from starting.
-            - { name: ETCD_EARLY_COMPACTION, value: new-cluster }
             # For commands under `kubectl exec`.
             - { name: ETCDCTL_ENDPOINTS, value: 'https://$(POD_NAME).{{ include "metastore.domain" . }}:2379' }
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }

@@ -120,8 +120,6 @@ initial-auth: true
 auto-replace: true
 auto-promote: true
 auto-compaction-retention: 168h
-# Old history makes room for writes, unless the cluster was created without this setting.
-early-compaction: new-cluster
 
 client-transport-security:
   cert-file: server.crt
