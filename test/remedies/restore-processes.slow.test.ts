@@ -103,7 +103,8 @@ test.each(['the archive', 'a copy'])(
     const { cluster, snapshot } = await lostCluster()
     const file = place === 'a copy' ? cluster.path('copy.db') : snapshot
     if (file !== snapshot) await copyFile(snapshot, file)
-    await restoreAll(cluster, file)
+    // The second token has no number, so it gives a lower revision.
+    await restoreAll(cluster, `${file} --initial-cluster-token restored-1`)
     const first = await expectOneCluster(cluster)
     await cluster.stop(...names)
     for (const name of names) cluster.wipe(name)

@@ -119,7 +119,7 @@ const snapshot = {
           '--bump-revision <number>',
           'Amount to add to the restored revision, so that revisions cached by clients are older ' +
             'than any in the new cluster. History is compacted; 0 preserves revisions and history ' +
-            '(default: 1000000000)',
+            '(default: a billion or more, by the clock, or by the token for a cluster)',
         ),
         backupKeyFlag,
         dryRunFlag,

@@ -68,7 +68,7 @@ async function addTimeline({ cluster: { target } }, clusterId: string, revision:
   await target.put(key, bytes)
 }
 
-const raisedTo = (revision: number) => [0, expect.stringContaining(`\nrevision ${revision}\n`)]
+const revisionIn = ([, printed]: unknown[]) => Number(/\nrevision (\d+)\n/.exec(String(printed))[1])
 
 test('a second restore reuses no revision of a first, whether or not that has archived anything', async () => {
   await using set = await setUp()
@@ -85,37 +85,59 @@ test("a restore from an archive's snapshot records its parent, and sees earlier 
     snapshotCommand('restore', file, `--data-dir=${set.path}/${directory}`, ...flags)
   const restoreMember = (directory: string, ...flags: string[]) =>
     restore(directory, ...memberFlags(directory), ...flags)
-  const quietly = (revision: number) => [0, expect.stringMatching(`\nrevision ${revision}\n$`)]
-  for (const member of ['a1', 'b1'])
-    expect(await restoreMember(member)).toEqual(quietly(1_000_000_003))
+  const quietly = [0, expect.stringMatching(/\nrevision \d+\n$/)]
+  const [a, b] = [await restoreMember('a1'), await restoreMember('b1')]
+  expect([a, b, revisionIn(b)]).toEqual([quietly, quietly, revisionIn(a)])
   const [first] = await listRestores(set.cluster.target)
   const lineage = await readLineage(set.cluster.target, restoreLineageKey(first))
   expect(lineage.parent).toBe('a'.repeat(16))
 
-  expect(await restore('single')).toEqual(quietly(2_000_000_003))
-  const [, printed] = await restoreMember('a2')
-  expect(printed).toMatch(/\nrevision 1000000003\n.*every member with --bump-revision 3000000000\n/)
-  expect(await restoreMember('a3', '--bump-revision=3000000000')).toEqual(quietly(3_000_000_003))
+  const single = await restore('single')
+  expect(single).toEqual(quietly)
+  const again = await restoreMember('a2')
+  expect(revisionIn(again)).toBe(revisionIn(a))
+  const [bump] = /--bump-revision \d+/.exec(again[1])
+  const bumped = await restoreMember('a3', ...bump.split(' '))
+  expect(bumped).toEqual(quietly)
+  expect(revisionIn(bumped)).toBeGreaterThan(revisionIn(single))
 })
 
-test('a restore from a scheduled snapshot avoids the revisions of newer ones, or says that it cannot', async () => {
+test('a restore from a scheduled snapshot avoids the revisions of newer ones', async () => {
   await using set = await setUp()
   const file = `${set.archive}/${await set.cluster.base()}`
   await rm(`${set.archive}/continuous`, { recursive: true })
-  const restore = (path: string, directory: string) =>
-    snapshotCommand('restore', path, `--data-dir=${set.path}/${directory}`)
-  await restore(file, 'first')
+  const restore = (directory: string, ...flags: string[]) =>
+    snapshotCommand('restore', file, `--data-dir=${set.path}/${directory}`, ...flags)
+  // Far ahead of the clock.
+  expect(revisionIn(await restore('first', '--bump-revision=50000000000000'))).toBe(5e13 + 3)
   {
     await using server = await createMetastore({ dataDirectory: `${set.path}/first` })
     const newer = `${set.archive}/${snapshotName(5000)}`
     await snapshotCommand('save', newer, `--endpoints=${server.endpoints[0]}`)
   }
   await writeFile(`${set.archive}/${snapshotName(6000)}`, 'damaged')
-  expect(await restore(file, 'second')).toEqual(raisedTo(2_000_000_003))
+  expect(revisionIn(await restore('second'))).toBeGreaterThan(5e13 + 5e8)
+})
 
-  await copyFile(file, `${set.path}/copy.db`)
-  const [, printed] = await restore(`${set.path}/copy.db`, 'third')
-  expect(printed).toMatch(/\nrevision 1000000003\n.*--bump-revision 2000000000,/)
+test('each restore of a lone file continues above the last, and members agree', async () => {
+  await using set = await setUp()
+  const file = `${set.path}/copy.db`
+  await copyFile(`${set.archive}/${await set.cluster.base()}`, file)
+  const restore = (directory: string, ...flags: string[]) =>
+    snapshotCommand('restore', file, `--data-dir=${set.path}/${directory}`, ...flags)
+  const member = async (directory: string, token: string) =>
+    revisionIn(
+      await restore(directory, ...memberFlags(directory), `--initial-cluster-token=${token}`),
+    )
+  const first = await restore('first')
+  expect(first).toEqual([0, expect.stringMatching(/\nrevision \d+\n$/)])
+  expect(revisionIn(await restore('second'))).toBeGreaterThan(revisionIn(first))
+  expect(revisionIn(await restore('exact', '--bump-revision=1000000000'))).toBe(1_000_000_003)
+
+  const ninth = await member('a1', 'restored-9')
+  expect(await member('b1', 'restored-9')).toBe(ninth)
+  expect(await member('a2', 'other-10')).toBeGreaterThan(ninth + 1e9)
+  expect(await member('a3', 'monday')).not.toBe(await member('a4', 'friday'))
 })
 
 test('a restore from a read-only archive warns that it leaves no record', async () => {

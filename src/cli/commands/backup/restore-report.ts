@@ -1,11 +1,12 @@
-import type { Restored, RestoreOptions } from '../../../extras/backup/restore/restore.js'
+import type { Restored } from '../../../extras/backup/restore/restore.js'
+import type { RestoreFileOptions } from '../../../extras/backup/restore/restore-file.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import { counted, printLine, printProblem } from '../../output/printing.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import type { SnapshotReading } from './snapshot-objects.js'
 
 export interface RestoreRequest
-  extends Pick<RestoreOptions, 'environment' | 'configuration' | 'raisedBy'>,
+  extends Pick<RestoreFileOptions, 'environment' | 'configuration' | 'raisedBy'>,
     SnapshotReading {}
 
 export interface RestoreReport extends Restored {

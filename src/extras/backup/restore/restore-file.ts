@@ -25,6 +25,7 @@ import {
   restoreDataDirectory,
 } from './restore.js'
 import { type ParentOptions, recordParent } from './restore-parent.js'
+import { raiseByToken, revisionByClock } from './restored-revision.js'
 
 export interface RestoredFile extends Restored {
   readonly warnings: readonly string[]
@@ -41,20 +42,25 @@ interface Siblings {
 /** Of the newer plain snapshots, only the newest are opened. */
 const maxOpened = 100
 
-/**
- * Like {@link restoreDataDirectory}, but avoids the revisions of earlier restores, as far as the backups
- * beside the file show them.
- */
+export interface RestoreFileOptions
+  extends Omit<RestoreOptions, 'raisedBy'>,
+    Pick<ParentOptions, 'recordIn'> {
+  readonly path: string
+  /** Opens the backups beside the file. `files` decrypts the file itself. */
+  readonly keyFile?: string | undefined
+  /** Default: by the clock for a single member, and by the token for a member of a cluster. */
+  readonly raisedBy?: number | undefined
+}
+
+/** Like {@link restoreDataDirectory}, but avoids the revisions of earlier restores. */
 export async function restoreFromFile(
-  options: RestoreOptions &
-    Pick<ParentOptions, 'recordIn'> & {
-      readonly path: string
-      /** Opens the backups beside the file. `files` decrypts the file itself. */
-      readonly keyFile?: string | undefined
-    },
+  given: RestoreFileOptions,
   files: Pick<FileSystem, 'open'>,
 ): Promise<RestoredFile> {
-  const { path, raisedBy, configuration, isLoader, keyFile, recordIn } = options
+  // The members of a cluster must get the same revision, whatever each finds beside its file.
+  const isAlone = given.isLoader || given.configuration.initialCluster.length < 2
+  const options = withRaise(given, isAlone)
+  const { path, raisedBy, keyFile, recordIn } = options
   const { clock, disk, random } = options.environment
   const { folder, name } = splitLocation(path)
   const target =
@@ -62,8 +68,6 @@ export async function restoreFromFile(
       ? undefined
       : await openTarget(folder, { files: disk.fileSystem, random, clock, keyFile })
   try {
-    // The members of a cluster must get the same revision, whatever each finds beside its file.
-    const isAlone = isLoader || configuration.initialCluster.length < 2
     const failures: MetastoreError[] = []
     const skip = (error: unknown) => {
       if (hasCode(error, 'backup-unreachable')) throw error
@@ -75,7 +79,8 @@ export async function restoreFromFile(
     const warnings = failures.slice(0, 1).map(describeUnread)
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
-      if (raisedBy === defaultRaise && !isLoader) warnings.push(unknownWarning)
+      if (given.raisedBy === undefined && !isAlone)
+        warnings.push(orderWarning(restored, clock.dateMs()))
       return { ...restored, warnings }
     }
     const { catalogue, restores } = siblings
@@ -96,6 +101,18 @@ export async function restoreFromFile(
   }
 }
 
+function withRaise(
+  options: RestoreFileOptions,
+  isAlone: boolean,
+): RestoreFileOptions & RestoreOptions {
+  const { raisedBy, configuration, environment } = options
+  if (raisedBy !== undefined) return { ...options, raisedBy }
+  if (!isAlone) return { ...options, raisedBy: raiseByToken(configuration.initialClusterToken) }
+  const dateMs = environment.clock.dateMs()
+  const chooseRevision = (least: number) => revisionByClock(dateMs, least)
+  return { ...options, raisedBy: defaultRaise, chooseRevision }
+}
+
 /** An unread backup may be of an earlier restore, whose revisions this one would reuse. */
 function requireReadable(failures: readonly MetastoreError[]): void {
   // A plaintext snapshot is restored without a key, so that failure cannot be corrected.
@@ -109,7 +126,12 @@ function describeUnread({ message }: MetastoreError): string {
   return `cannot read the backups beside this snapshot: ${message}`
 }
 
-const unknownWarning = `if the cluster has already been restored since this snapshot was saved, its revisions are now reused and watchers miss events; ${advise('bump-if-restored-before', { revisions: String(2 * defaultRaise), step: String(defaultRaise) })}`
+function orderWarning({ revision, addedRevisions }: Restored, dateMs: number): string {
+  const revisions = String(
+    revisionByClock(dateMs, revision + defaultRaise) - revision + addedRevisions,
+  )
+  return `if the cluster has already been restored since this snapshot was saved, watchers can miss events, unless that restore had this file and a token with a lower number, as restored-1 is to restored-2; ${advise('bump-if-restored-before', { revisions, step: String(defaultRaise) })}`
+}
 
 /** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */
 async function readSiblings(

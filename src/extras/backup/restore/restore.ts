@@ -116,6 +116,8 @@ export interface RestoreOptions extends InstallOptions {
   readonly ancestry?: string | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
   readonly raisedBy: number
+  /** Chooses the revision to continue at, given the least that `raisedBy` allows. */
+  readonly chooseRevision?: ((least: number) => number) | undefined
   /** Called with the number of changes read so far. */
   readonly onRestored: (changes: number) => void
 }
@@ -252,8 +254,10 @@ export async function restore(
   const savedRevision = Math.max(source.contents.revision, source.contents.compactedRevision)
   const read = new ReadContents(source, options.onRestored)
   const spans = found?.summary.spans
+  const { chooseRevision = (least) => least } = options
+  const usedRevision = Math.max(source.usedRevision ?? 0, highest.revision)
   const raise = (revision: number) =>
-    raisedRevision(revision, raisedBy, Math.max(source.usedRevision ?? 0, highest.revision))
+    chooseRevision(raisedRevision(revision, raisedBy, usedRevision))
   // The old cluster may have used the next revision, so updates that clients can see follow the gap.
   const { history } = source
   const updatedRevision = (history ? raise(savedRevision) : savedRevision) + 1

@@ -12,17 +12,13 @@ import type { MemberIdentity } from '../../../member/data-directory/member-ident
 import type { JoinRecord, SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import { encodeAccess } from '../../../store/mvcc/index.js'
 import { defaultRaise } from '../../backup/restore/restore.js'
+import { revisionByClock } from '../../backup/restore/restored-revision.js'
 import { ancestryAfter, covers, extentOf } from '../ancestry/compare.js'
 import { copiesOf, seedsOf, startedForks, waivesLocal } from './copies.js'
 import { type RecoveryFacts, runningPeers, storedClusterIds } from './facts.js'
 import { awaitedBy } from './former-voters.js'
 import type { JoinPlan, SeedPlan } from './plan.js'
 
-const epochMs = Date.UTC(2020, 0, 1)
-/** More than a cluster averages between two recoveries. */
-const revisionsPerMs = 10
-/** However wrong the clock is, revisions must stay far below 2^48. */
-const maxElapsedMs = 2e12
 const maxReplaced = 256
 
 export function joinRecord(
@@ -161,7 +157,10 @@ export function withFork(
   const fork = {
     id: seed.id,
     dateMs,
-    revision: seed.isClaimed && !isNewBackup ? raised : revisionByClock(source, dateMs, raised),
+    revision:
+      seed.isClaimed && !isNewBackup
+        ? raised
+        : revisionByClock(dateMs, raised, source.ancestry?.at(-1)),
     parent: extentOf(withKnownCommit(facts, source)),
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
@@ -183,14 +182,4 @@ function withKnownCommit({ backup }: RecoveryFacts, source: History): History {
     timeMs: end.timeMs,
   }
   return isArchived || memberIds.length === 1 ? { ...source, committed } : source
-}
-
-/**
- * Without a backup to record them, two recoveries from one history may not know of each other. Time sets them apart.
- * Both may have the same `least`, as after a restore, so the result reaches that in whole steps.
- */
-function revisionByClock({ ancestry }: History, dateMs: number, least: number): number {
-  const since = ancestry?.at(-1) ?? { revision: 0, dateMs: epochMs }
-  const dated = since.revision + revisionsPerMs * Math.min(dateMs - since.dateMs, maxElapsedMs)
-  return dated + defaultRaise * Math.max(1, Math.ceil((least - dated) / defaultRaise))
 }

@@ -44,7 +44,7 @@ test('three members restored from one snapshot form a new cluster with its data'
       '--initial-cluster',
       names.map((each) => `${each}=${initialCluster[each]}`).join(),
     )
-    expect([code, printed]).toEqual([0, expect.stringContaining('revision 1000000302')])
+    expect([code, printed]).toEqual([0, expect.stringContaining('revision 3757383134')])
     expect(printed).toContain('\rrestoring: 301 changes')
     expect(printed).not.toContain('a lease that expires')
     expect(printed).toMatch(/watches are canceled.*\n.*locks and elections/)
@@ -57,7 +57,7 @@ test('three members restored from one snapshot form a new cluster with its data'
   const [first, second] = servers.map(({ store }) => store)
   const put = await first?.put({ key: bytes('k8'), value: bytes('new'), prevKv: true })
   expect(put?.prevKv?.value.length).toBe(208)
-  expect(put?.header?.revision).toBe(1_000_000_303)
+  expect(put?.header?.revision).toBe(3_757_383_135)
   expect((await second?.range({ key: bytes('k8') }))?.kvs[0]?.value).toEqual(bytes('new'))
   expect((await second?.leaseTimeToLive({ id: 5n, keys: true }))?.keys.length).toBe(198)
   const old = second?.range({ key: bytes('k8'), revision: 100 }) ?? Promise.resolve()
