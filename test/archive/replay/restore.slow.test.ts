@@ -94,6 +94,7 @@ test("a restore from an archive's snapshot records its parent, and sees earlier 
 
   const single = await restore('single')
   expect(single).toEqual(quietly)
+  expect(single[1]).toContain('metastore accept backup-not-current')
   const again = await restoreMember('a2')
   expect(revisionIn(again)).toBe(revisionIn(a))
   const [bump] = /--bump-revision \d+/.exec(again[1])
@@ -131,7 +132,10 @@ test('each restore of a lone file continues above the last, and members agree', 
     )
   const first = await restore('first')
   expect(first).toEqual([0, expect.stringMatching(/\nrevision \d+\n$/)])
-  expect(revisionIn(await restore('second'))).toBeGreaterThan(revisionIn(first))
+  expect(first[1]).not.toContain('accept')
+  const second = await restore('second', `--backup-directory=${set.archive}`, '--backup-continuous')
+  expect(second[1]).toContain('metastore accept backup-not-current')
+  expect(revisionIn(second)).toBeGreaterThan(revisionIn(first))
   expect(revisionIn(await restore('exact', '--bump-revision=1000000000'))).toBe(1_000_000_003)
 
   const ninth = await member('a1', 'restored-9')

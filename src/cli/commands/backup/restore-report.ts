@@ -1,5 +1,8 @@
-import type { Restored } from '../../../extras/backup/restore/restore.js'
-import type { RestoreFileOptions } from '../../../extras/backup/restore/restore-file.js'
+import { advise } from '../../../domain/remedies/advise.js'
+import type {
+  RestoredFile,
+  RestoreFileOptions,
+} from '../../../extras/backup/restore/restore-file.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import { counted, printLine, printProblem } from '../../output/printing.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -9,15 +12,14 @@ export interface RestoreRequest
   extends Pick<RestoreFileOptions, 'environment' | 'configuration' | 'raisedBy'>,
     SnapshotReading {}
 
-export interface RestoreReport extends Restored {
-  readonly warnings: readonly string[]
+export interface RestoreReport extends RestoredFile {
   /** Where the records were expected. */
   readonly recordsPath: string
 }
 
 export function printReport(
   report: RestoreReport,
-  { dataDirectory, name }: MemberConfiguration,
+  { dataDirectory, name, backups }: MemberConfiguration,
   isJson: boolean,
   { stdout, stderr }: CommandProcess,
 ): void {
@@ -35,6 +37,13 @@ export function printReport(
       printLine(
         stdout,
         `restored ${counted(records.records, 'record')} in ${counted(topics, 'topic')} from ${records.path}`,
+      )
+    }
+    if (report.isArchived || backups?.continuous) {
+      const step = advise('reclaim-rehearsed-backup')
+      printLine(
+        stdout,
+        `The continuous backup is still the old cluster's. Start the members. ${step}`,
       )
     }
     printLine(stdout, `revision ${revision}`)

@@ -29,6 +29,8 @@ import { raiseByToken, revisionByClock } from './restored-revision.js'
 
 export interface RestoredFile extends Restored {
   readonly warnings: readonly string[]
+  /** Whether the file is part of a continuous backup. */
+  readonly isArchived: boolean
 }
 
 /** What the other backups in a snapshot's directory show of the time since. */
@@ -81,7 +83,7 @@ export async function restoreFromFile(
       const restored = await restoreDataDirectory(options, files)
       if (given.raisedBy === undefined && !isAlone)
         warnings.push(orderWarning(restored, clock.dateMs()))
-      return { ...restored, warnings }
+      return { ...restored, warnings, isArchived: false }
     }
     const { catalogue, restores } = siblings
     const usedRevision = isAlone ? usedRevisionOf(siblings, restores) : 0
@@ -94,6 +96,7 @@ export async function restoreFromFile(
       : []
     return {
       ...restored,
+      isArchived: parent !== undefined,
       warnings: [...warnings, ...reuseWarnings(siblings, restored, raisedBy), ...unrecorded],
     }
   } finally {
