@@ -22,6 +22,7 @@ export async function findRival(
   const isHolder = catalogue.current?.timeline === written
   const isNew = wasEmpty && !isHolder && !peers.directory.isRestored && own.lineage === undefined
   const revisionAt = revisionAtOf(store, signal)
+  const { restoredRevision } = peers.directory.standing
   const rivals: Rival[] = []
   for (const timeline of rivalsOf(catalogue, own)) {
     // The problem matters more than its figures, which are upper bounds.
@@ -30,7 +31,7 @@ export async function findRival(
     )
     const isEarlier = !originsOf(timeline).includes(written)
     const isUnused = isNew && isEarlier && timeline.clusterId === toHexId(identity.clusterId)
-    rivals.push({ timeline, sharedRevision, isUnused })
+    rivals.push({ timeline, sharedRevision, restoredRevision, isUnused })
   }
   return rivals.sort((a, b) => lackedRevisions(a) - lackedRevisions(b)).at(-1)
 }

@@ -7,6 +7,7 @@ import { type Problem, problem } from '../../../domain/problems/kinds.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import { startedVotersOf } from '../../../member/decide/find-members.js'
+import { defaultRaise } from '../restore/restore.js'
 import {
   type BackupView,
   describeVoters,
@@ -129,11 +130,21 @@ export function lackedRevisions({ timeline, sharedRevision }: Rival): number {
   return Math.max(0, timeline.end.revision - sharedRevision)
 }
 
+/** A count that large includes the revisions that a restore has skipped, which are no writes. */
+function describeCount(count: number): string {
+  if (count >= defaultRaise) return 'an unknown number of revisions'
+  return count > 0 ? `at most ${count} ${count === 1 ? 'revision' : 'revisions'}` : 'no revisions'
+}
+
+function ownCost({ sharedRevision, restoredRevision }: Rival, revision: number): string {
+  return restoredRevision - sharedRevision >= defaultRaise
+    ? `this cluster's restore and ${describeCount(revision - restoredRevision)} since`
+    : `${describeCount(revision - sharedRevision)} of this cluster`
+}
+
 export function rivalProblem(rival: Rival, { location, revision }: Subject): Problem {
   const { id, end } = rival.timeline
-  const atMost = (count: number) =>
-    count > 0 ? `at most ${count} ${count === 1 ? 'revision' : 'revisions'}` : 'no revisions'
-  const costs = `a restore gives up ${atMost(revision - rival.sharedRevision)} of this cluster, and keeping this cluster gives up ${atMost(lackedRevisions(rival))} of the backup`
+  const costs = `a restore gives up ${ownCost(rival, revision)}, and keeping this cluster gives up ${describeCount(lackedRevisions(rival))} of the backup`
   const found = rival.isUnused
     ? problem(
         'backup-unused',

@@ -34,6 +34,8 @@ export interface Rival {
   readonly timeline: Timeline
   /** Both have the history up to this revision, and possibly more. */
   readonly sharedRevision: number
+  /** The revision at which this member's data was restored, or 0. */
+  readonly restoredRevision: number
   /** Whether it is an earlier life of this cluster, which then started empty. */
   readonly isUnused: boolean
 }
