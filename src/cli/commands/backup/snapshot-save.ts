@@ -64,6 +64,7 @@ export async function saveSnapshot(
   const progress = new ProgressLine(process.stderr)
   const [endpoints, options] = [flags.endpoints(), flags.connectOptions()]
   const keyFile = keyFileOf(command.flags, process)
+  requireFolder(path)
   const keys = await keysForFolder(path, keyFile)
   const key = keys && { keyId: keys.ids[0], keyFile }
   const includesRecords = readIncludeRecords(command.flags['include-records'])
@@ -120,6 +121,14 @@ export async function saveSnapshot(
   // --allow-stale asks for whatever a member without a quorum can give.
   if (!isStale) throw new MetastoreError('backup-failed', problem, { cause: recordsError })
   printProblem(process.stderr, problem)
+}
+
+/** It is not created, because a missing directory may be a disk that is not mounted. */
+function requireFolder(path: string): void {
+  const folder = dirname(path)
+  if (isS3Url(path) || existsSync(`${folder}/`)) return
+  const message = `cannot save the snapshot: there is no directory ${quote(folder)}; create or mount it`
+  throw new MetastoreError('backup-failed', message)
 }
 
 function readIncludeRecords(text = 'true'): boolean {

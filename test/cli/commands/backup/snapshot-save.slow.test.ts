@@ -86,6 +86,17 @@ test('a learner that is current, and a member under NOSPACE, need no --allow-sta
   expect(await save()).toEqual([0, expect.stringContaining('saved revision 1')])
 })
 
+test('a missing directory is named, also in a dry run', async () => {
+  await using folder = await temporaryFolder('save')
+  await using server = await createMetastore()
+  const words = ['save', `${folder.path}/new/saved.db`, `--endpoints=${server.endpoints[0]}`]
+  const failed = [1, expect.stringContaining(`there is no directory "${folder.path}/new"`)]
+  expect(await snapshotCommand(...words)).toEqual(failed)
+  expect(await snapshotCommand(...words, '--dry-run')).toEqual(failed)
+  await mkdir(`${folder.path}/new`)
+  expect(await snapshotCommand(...words)).toEqual([0, expect.stringContaining('saved')])
+})
+
 test('a signal cancels the save and leaves no file', async () => {
   await using folder = await temporaryFolder('save')
   await using server = await createMetastore()
