@@ -68,6 +68,13 @@ const topLevel: Section = new Map<string, string | Section>([
   ],
 ])
 
+/** Whether a file can have this key, given in lower case after the names of its sections. */
+export function isFileKey(path: readonly string[]): boolean {
+  let found: string | Section | undefined = topLevel
+  for (const key of path) found = typeof found === 'object' ? found.get(key) : undefined
+  return found !== undefined
+}
+
 /** Reads a configuration file from disk. */
 export function readConfigText(path: string): string {
   return readTextFile(path, maxFileBytes)

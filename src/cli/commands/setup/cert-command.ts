@@ -75,12 +75,17 @@ export async function issueMember(
     ? [resolve(directory, like, configFileName)]
     : siblingFiles(directory, cluster)
   const folder = await memberFolder({ ...cluster, plan, backupKey }, member, validity)
-  const { text, copied } = withSharedSettings(folder[configFileName] ?? '', siblings)
+  const {
+    text,
+    copied,
+    warnings: unknown,
+  } = withSharedSettings(folder[configFileName] ?? '', siblings)
   await createEntries(directory, new Map([[member.name, { ...folder, [configFileName]: text }]]))
   await updatePlan(directory, before, plan)
   const { updated, warnings } = await updateMemberLists(directory, { ...cluster, plan })
   if (!known) warnings.push(...(await markAddedLater(directory, member.name, updated)))
-  for (const warning of warnings) printProblem(process.stderr, `warning: ${warning}`)
+  for (const warning of [...unknown, ...warnings])
+    printProblem(process.stderr, `warning: ${warning}`)
 
   const result = { ...describeMember(directory, member), expires: validity.notAfter, updated }
   const start = startCommand(directory, member)

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { parseDocument } from 'yaml'
-import { readConfigText } from '../../../member/configuration/index.js'
+import { isFileKey, readConfigFile, readConfigText } from '../../../member/configuration/index.js'
 import {
   isSettingName,
   settings as known,
@@ -18,18 +18,22 @@ const ownSetting =
 
 /**
  * Returns `text` with the settings that the files at `paths` have in common, and their names.
+ * Unknown keys are left out, and `warnings` names them.
  * @throws if the files differ, or one cannot be read
  */
 export function withSharedSettings(
   text: string,
   paths: readonly string[],
-): { text: string; copied: string[] } {
+): { text: string; copied: string[]; warnings: string[] } {
   const own = settingsIn(text)
   const [first, ...others] = paths.map((path) => ({
     path,
     settings: settingsIn(readConfigText(path)),
   }))
-  if (first === undefined) return { text, copied: [] }
+  const warnings = paths
+    .flatMap((path) => readConfigFile({ text: path, origin: 'the file' }, readConfigText).warnings)
+    .filter((warning) => warning.includes('unknown setting'))
+  if (first === undefined) return { text, copied: [], warnings }
   const differences = (settings: Settings) =>
     [...new Set([...settings.keys(), ...first.settings.keys()])].filter(
       (name) =>
@@ -45,13 +49,13 @@ export function withSharedSettings(
     )
   }
   const copied = differences(own)
-  if (copied.length === 0) return { text, copied }
+  if (copied.length === 0) return { text, copied, warnings }
   const document = parse(text)
   for (const name of copied) {
     if (first.settings.has(name)) document.setIn(name.split('.'), first.settings.get(name))
     else document.deleteIn(name.split('.'))
   }
-  return { text: document.toString({ lineWidth: 0 }), copied }
+  return { text: document.toString({ lineWidth: 0 }), copied, warnings }
 }
 
 function valueIn(given: Settings, name: string): unknown {
@@ -70,5 +74,7 @@ function settingsIn(text: string): Settings {
       const isSection = typeof value === 'object' && value !== null && !Array.isArray(value)
       return isSection ? flatten(value, `${name}.`) : [[name, value]]
     })
-  return new Map(flatten(parse(text).toJS() ?? {}, ''))
+  return new Map(
+    flatten(parse(text).toJS() ?? {}, '').filter(([name]) => isFileKey(name.split('.'))),
+  )
 }

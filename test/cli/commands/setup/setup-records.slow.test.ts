@@ -131,6 +131,18 @@ test('a new folder gets the edits that the others share, but none for one member
   })
 })
 
+test('a misspelled key of another folder is reported, and not copied', async () => {
+  const cluster = await createCluster(['a', 'b'], {})
+  for (const name of 'ab')
+    appendFileSync(cluster.path(`${name}/metastore.yaml`), 'log-levle: debug\nmax-txn-ops: 500\n')
+  appendFileSync(cluster.path('b/metastore.yaml'), 'socket-options:\n  reuse-prot: true\n')
+  const { code, err } = await runLine(`cert member c=127.0.0.23 --dir ${cluster.path('.')}`, {})
+  expect([code, err]).toEqual([0, expect.stringMatching(/log-levle in .*did you mean log-level/)])
+  const text = readFileSync(cluster.path('c/metastore.yaml'), 'utf8')
+  expect(text).toContain('max-txn-ops: 500')
+  expect(text).not.toMatch(/levle|prot:/)
+})
+
 test('no folder is written while the others differ, unless one is named', async () => {
   const cluster = await createCluster(['a', 'b'], {})
   const issue = (words) => runLine(`cert member ${words} --dir ${cluster.path('.')}`, {})
