@@ -24,6 +24,21 @@ test('a rotation goes ahead once a removed member is forgotten', async () => {
   expect(await cluster.setUp('cert rotate start')).toContain('Step 1 of 3')
 })
 
+test('a forgotten member gets no new certificates', async () => {
+  const { cluster, stderrOf } = await setUp('a', 'b')
+  const filesOf = (name: string) =>
+    ['peer', 'server', 'peer-ca'].map((each) =>
+      readFileSync(cluster.path(`${name}/${each}.crt`), 'utf8'),
+    )
+  const [a, b] = ['a', 'b'].map(filesOf)
+  await cluster.setUp('cert forget b')
+  for (const line of ['cert renew', 'cert rotate start', 'cert rotate keys']) {
+    expect(await stderrOf(line)).toContain('because admin/ has no member b')
+    expect(filesOf('a')).not.toEqual(a)
+    expect(filesOf('b')).toEqual(b)
+  }
+})
+
 test('admin is rebuilt once a second copy of a member is moved away', async () => {
   const { cluster, stderrOf, moveAway } = await setUp('a')
   cpSync(cluster.path('a'), cluster.path('copy'), { recursive: true })

@@ -40,9 +40,13 @@ export interface IssuedFiles {
   readonly warnings: readonly string[]
 }
 
-/** Leaves out what the cluster's CAs did not sign: signing it would grant whatever names it claims. */
+/**
+ * Leaves out what the cluster's CAs did not sign: signing it would grant whatever names it claims.
+ * Also leaves out the folder of a forgotten member, whose access must run out.
+ */
 export function findIssuedFiles(
   directory: string,
+  plan: ClusterPlan,
   issuersOf: (ca: CaName) => readonly X509Certificate[],
 ): IssuedFiles {
   const entries = visibleEntries(directory).filter((name) => name !== adminFolder)
@@ -62,6 +66,12 @@ export function findIssuedFiles(
       if (issuersOf(ca).some(({ publicKey }) => certificate.verify(publicKey))) {
         leaves.push({ path, keyPath: join(folder, `${name}.key`), purpose, ca, certificate })
       } else warnings.push(`skipped ${path}, which this cluster's CAs did not issue`)
+    }
+    const peer = leaves.slice(countBefore).find(({ purpose }) => purpose === 'peer')
+    const member = peer && commonNameOf(peer.certificate)
+    if (peer && !plan.members.some(({ name }) => name === member)) {
+      leaves.length = countBefore
+      warnings.push(`skipped ${folder}, because admin/ has no member ${member}`)
     }
     if (leaves.length === countBefore && entry !== adminFolder) continue
     const candidates = caNames.map((ca) => ({ path: join(folder, `${ca}.crt`), ca }))

@@ -39,12 +39,12 @@ export async function renewCertificates(
 ): Promise<void> {
   const days = parseDays(flags.days)
   const directory = flags.dir || '.'
-  const { ca, peerCa } = readCluster(directory)
+  const { plan, ca, peerCa } = readCluster(directory)
   const options = { cas: [ca, peerCa], days, nowMs: Date.now() }
   const renewals: Renewal[] = []
   if (operands.length === 0) {
     const issuers = options.cas.map(({ cert }) => new X509Certificate(cert))
-    const { leaves, caFiles, warnings } = findIssuedFiles(directory, () => issuers)
+    const { leaves, caFiles, warnings } = findIssuedFiles(directory, plan, () => issuers)
     for (const warning of warnings) printProblem(stderr, `warning: ${warning}`)
     const found = await Promise.all(
       [...leaves, ...caFiles].map(({ path }) => renewalOf(path, options)),

@@ -123,7 +123,7 @@ async function openRotation(
   }
   const plan = readPlan(directory)
   // After an interrupted `start`, a new CA may have issued certificates although admin/ lacks it.
-  const files = findIssuedFiles(directory, (ca) => [
+  const files = findIssuedFiles(directory, plan, (ca) => [
     ...ownCas(admin, ca, plan),
     ...(started ? [new X509Certificate(started[ca].cert)] : []),
   ])

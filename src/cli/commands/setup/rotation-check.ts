@@ -85,7 +85,7 @@ function expectedCas(directory: string): ExpectedCas[] {
 
 function hasReplacedKeys(directory: string, plan: ClusterPlan): boolean {
   const admin = join(directory, adminFolder)
-  const { leaves } = findIssuedFiles(directory, (ca) => ownCas(admin, ca, plan).slice(-1))
+  const { leaves } = findIssuedFiles(directory, plan, (ca) => ownCas(admin, ca, plan).slice(-1))
   // The new CA issues two kinds of certificate before the `keys` step: those of `cert client`, and
   // the root certificate of a rebuilt admin/, which has no CA key.
   const isRebuilt = !existsSync(join(admin, 'ca.key'))
