@@ -35,14 +35,15 @@ async function setUp(folder: string) {
     )
     expect(code).toBe(0)
   }
-  const start = (name: string, directory = name, members = names) =>
+  const start = (name: string, directory = name, members = names, settings = {}) =>
     createMetastore({
       name,
+      settings,
       initialCluster: Object.fromEntries(members.map((each) => [each, initialCluster[each]])),
       dataDirectory: `${folder}/${directory}`,
     })
-  const startAll = async (started: readonly string[]) => {
-    const servers = await Promise.all(started.map((name) => start(name)))
+  const startAll = async (started: readonly string[], settings = {}) => {
+    const servers = await Promise.all(started.map((name) => start(name, name, names, settings)))
     const close = async () => void (await Promise.all(servers.map((server) => server.close())))
     return { servers, [Symbol.asyncDispose]: close }
   }
@@ -76,7 +77,7 @@ test('a restored member does not join a cluster that started empty', async () =>
   await using folder = await temporaryFolder('restored')
   const { restore, start, startAll } = await setUp(folder.path)
   await restore('c', 'one')
-  await using _running = await startAll(['a', 'b'])
+  await using _running = await startAll(['a', 'b'], { 'confirm-first-start': true })
   await expect(start('c')).rejects.toMatchObject(mismatch)
 })
 
