@@ -27,6 +27,7 @@ const idFields = new Set([
   'bootstrap_id',
   'replaced_id',
   'joining_id',
+  'overruling_leader_id',
   'membership_id',
   'memberID',
   'targetID',

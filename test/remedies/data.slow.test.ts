@@ -99,6 +99,45 @@ describe('writes-lost', () => {
     expect(await readLocally(cluster)).toBe('acknowledged')
   })
 
+  test('a quorum that its leader contradicts continues without that leader', async () => {
+    const cluster = await SimulatedCluster.start()
+    await put(cluster, 'a', 'key', 'old')
+    await cluster.stop('c')
+    const copy = cluster.copyOf(cluster.machine('b').disk)
+    const run = async (names, value) => {
+      await stopAll(cluster)
+      for (const name of names) cluster.launch(name)
+      await cluster.converged()
+      await put(cluster, 'b', 'key', value)
+      await cluster.advance(6000)
+    }
+    // Its later term makes a win the election.
+    for (let terms = 0; terms < 4; terms++) await run('ab', 'acknowledged')
+    await stopAll(cluster)
+    cluster.machine('b').disk = copy
+    await run('bc', 'later')
+    await stopAll(cluster)
+    for (const name of 'abc') cluster.launch(name)
+    const marker = (name) => `${dataDirectory}/overruled-${toHexId(cluster.idOf(name))}`
+    await cluster.advance(20_000)
+    await writeMore(cluster)
+
+    const survivors = cluster.logs('b', 'a member has committed writes that the leader lacks')
+    const idsOf = (names) => [...names].map((name) => toHexId(cluster.idOf(name)))
+    expect(survivors.map(({ fields }) => fields.memberId)).toEqual(idsOf('ba'))
+    expect(await lostWrites(cluster, 'b')).toMatchObject(reported)
+    expect(await readLocally(cluster)).toBe('acknowledged')
+    const marked = [...'abc'].filter((name) => cluster.machine(name).disk.has(marker(name)))
+    expect(marked).toEqual(['a'])
+
+    const remedy = remedyIn(await remediesOf(cluster, 'b'), 'give-up-lost-writes')
+    const id = cluster.idOf('a')
+    await cluster.stop('a')
+    await recoverAndStart(cluster, 'a', remedy.command('recover'))
+    await replaced(cluster, 'a', id)
+    await expectRecovered(cluster, 'later')
+  })
+
   /** No Raft message shows the survivor the conflict. */
   async function noticedByLeader() {
     const cluster = await onOldDisks([])

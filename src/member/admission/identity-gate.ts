@@ -8,6 +8,7 @@ import type { PeerMessage } from '../../consensus/driver/index.js'
 import { isSupportedPeer, peerTooOld } from '../../consensus/peers/index.js'
 import { hintFor } from '../../domain/problems/kinds.js'
 import { Introduction, type TakenPartResponse } from '../../wire/index.js'
+import { Exclusions } from './exclusions.js'
 import type { Gate } from './gated-transport.js'
 import {
   admit,
@@ -52,7 +53,7 @@ export interface IdentityGateOptions extends Candidate, OwnDirectoryOptions {
   /** Called when a peer knew this member with another directory, and this one is empty. */
   readonly onReplaced: (peer: bigint) => void
   /** Called when a peer has shut this member out, because it has writes that the leader lacks. */
-  readonly onWritesLost: () => void
+  readonly onWritesLost: (peer: bigint) => void
   /** Called when too many peers belong to another bootstrap for this member to go on. */
   readonly onSecondCluster: (
     own: DataExtent,
@@ -64,6 +65,7 @@ export interface IdentityGateOptions extends Candidate, OwnDirectoryOptions {
 /** Introduces this member to its peers, and opens the gate to those of the same bootstrap. */
 export class IdentityGate implements Gate {
   readonly directory: OwnDirectory
+  readonly #exclusions = new Exclusions()
   readonly #options: IdentityGateOptions
   readonly #warnings: RateLimitedLogger
   readonly #closing = new CancelSource()
@@ -79,8 +81,6 @@ export class IdentityGate implements Gate {
   #store: IdentityStore | undefined
   #retry: Job | undefined
   #isReplaced = false
-  /** The peers to which the gate stays closed, whatever they present. */
-  #shut: Set<bigint> | 'all' = new Set()
 
   constructor(options: IdentityGateOptions) {
     this.#options = options
@@ -147,15 +147,11 @@ export class IdentityGate implements Gate {
     return false
   }
 
-  /** Closes the gate for good: to a peer with writes that the majority has lost, which is told so, or to all. */
-  shut(peer: bigint | 'all'): void {
-    if (peer === 'all') {
-      this.#shut = peer
-      this.#trusted.clear()
-    } else if (this.#shut !== 'all') {
-      this.#shut.add(peer)
-      this.#trusted.delete(peer)
-    }
+  /** Changes the exclusions, and closes the gate to the peers that they name. */
+  exclude(change: (exclusions: Exclusions) => void): void {
+    change(this.#exclusions)
+    for (const peer of this.#trusted.keys())
+      if (this.#exclusions.excludes(peer)) this.#trusted.delete(peer)
   }
 
   /** @throws MetastoreError `no-leader` until {@link start}; `member-mismatch` if the peer is too old */
@@ -272,7 +268,7 @@ export class IdentityGate implements Gate {
       revision,
       lastWriteMs,
       expectsData: !this.#options.mayCreate(),
-      youAreOverruled: this.#shut !== 'all' && this.#shut.has(peer),
+      ...this.#exclusions.verdictFor(peer),
     })
   }
 
@@ -282,11 +278,12 @@ export class IdentityGate implements Gate {
     if (this.#trusted.get(id) === peer.directoryId) return
     this.#trusted.delete(id)
     const isSame = relationTo(this.directory.standing, peer) === 'same'
+    if (isSame) this.#exclusions.hear(id, peer)
     if (isSame && isRunning(told)) this.#open(id, peer.directoryId)
   }
 
   #open(id: bigint, directoryId: bigint): void {
-    if (this.#shut === 'all' || this.#shut.has(id)) return
+    if (this.#exclusions.excludes(id)) return
     this.#trusted.set(id, directoryId)
     if (this.#closing.aborted) return
     for (const listener of this.#listeners) listener(id)
@@ -302,7 +299,8 @@ export class IdentityGate implements Gate {
       this.#isReplaced = true
       this.#options.onReplaced(id)
     }
-    if (relation === 'same' && peer.youAreOverruled) this.#options.onWritesLost()
+    if (relation === 'same' && this.#exclusions.isOverruledBy(id, peer))
+      this.#options.onWritesLost(id)
     if (relation === 'foreign') await this.#foundForeign(id, peer)
     else this.#foreign.delete(id)
     const wasAdmitted = this.directory.isAdmitted

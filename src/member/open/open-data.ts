@@ -123,6 +123,7 @@ export async function openData(
   })
   cleanup.defer(() => store.close())
   peers.storeOpened(store)
+  lostWrites.storeOpened(store)
   problems.register(() => storeProblems(configuration, store))
   problems.register(listProblemSource(startup, peers, store))
   store.pauseLeaseExpiry()

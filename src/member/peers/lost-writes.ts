@@ -1,6 +1,8 @@
 import { toHexId } from '../../base/ids.js'
 import { followerAhead, leaderLacksCommitted } from '../../consensus/driver/index.js'
 import { hintFor, type Problem, problem, problemKinds } from '../../domain/problems/kinds.js'
+import type { ReplicatedStore } from '../../store/index.js'
+import { clusterWaitOf } from '../cluster-wait.js'
 import { withOwnCommand } from '../recover-command.js'
 import type { IdentifiedStartup } from '../startup.js'
 import type { PeerHost } from './peer-host.js'
@@ -8,20 +10,22 @@ import type { PeerHost } from './peer-host.js'
 /**
  * Acts on proof that the leader lacks committed writes. A member that has them is cut off from
  * replication, which would mix the two histories or overwrite its own. It keeps running, because
- * its status is what tells the operator.
+ * its status is what tells the operator. If the leader has contradicted a quorum, those members
+ * continue together, and it is the leader that is cut off.
  */
 export class LostWrites {
   readonly #startup: IdentifiedStartup
   readonly #peers: PeerHost
   /** The members that have the writes. */
   readonly #survivors = new Set<bigint>()
-  #recording: Promise<void> | undefined
+  #recording = Promise.resolve()
+  #store: ReplicatedStore | undefined
 
   private constructor(startup: IdentifiedStartup, peers: PeerHost) {
     this.#startup = startup
     this.#peers = peers
     // If the leader finds the proof first, it sends no more Raft messages in which this member could.
-    peers.onWritesLost = () => this.#recordLostWrites()
+    peers.onWritesLost = (leader) => this.#overruledBy(leader)
     startup.cleanup.defer(async () => this.#recording)
   }
 
@@ -35,17 +39,40 @@ export class LostWrites {
     return opened
   }
 
+  storeOpened(store: ReplicatedStore): void {
+    this.#store = store
+  }
+
   /** Call with each invalid Raft message. */
   onDropped(from: bigint, reason: string): void {
     if (reason === followerAhead) this.#protect(from)
-    if (reason === leaderLacksCommitted) this.#recordLostWrites()
+    if (reason === leaderLacksCommitted) this.#overruledBy(from)
   }
 
-  #recordLostWrites(): void {
-    const { markers, identity, environment } = this.#startup
-    this.#protect(identity.memberId)
-    this.#recording ??= markers.write('overruled', identity.memberId).catch((error: unknown) => {
-      environment.logger.warn('failed to record that this member has the lost writes', { error })
+  #overruledBy(leader: bigint): void {
+    const { markers, identity } = this.#startup
+    if (this.#survivors.has(identity.memberId)) return
+    this.#protect(identity.memberId, leader)
+    this.#record(() => markers.write('overruled', identity.memberId))
+    // It fails when the member stops.
+    this.#prevailOver(leader).catch(() => {})
+  }
+
+  /** Only members that the same leader has contradicted still talk to this one, so a linearizable read shows that they are a quorum. */
+  async #prevailOver(leader: bigint): Promise<void> {
+    const { markers, identity } = this.#startup
+    if (this.#store === undefined) return
+    await clusterWaitOf(this.#startup).untilApplied(this.#store)
+    this.#survivors.delete(identity.memberId)
+    this.#protect(leader)
+    this.#peers.exclude((exclusions) => exclusions.prevail())
+    this.#record(() => markers.clear('overruled'))
+  }
+
+  #record(change: () => Promise<void>): void {
+    const { logger } = this.#startup.environment
+    this.#recording = this.#recording.then(change).catch((error: unknown) => {
+      logger.warn('failed to record whether this member has the lost writes', { error })
     })
   }
 
@@ -57,11 +84,13 @@ export class LostWrites {
       )
   }
 
-  #protect(survivor: bigint): void {
+  #protect(survivor: bigint, leader?: bigint): void {
     if (this.#survivors.has(survivor)) return
     const { identity, environment, configuration } = this.#startup
     this.#survivors.add(survivor)
-    this.#peers.shutOut(survivor === identity.memberId ? 'all' : survivor)
+    this.#peers.exclude((exclusions) =>
+      survivor === identity.memberId ? exclusions.isolate(leader) : exclusions.exclude(survivor),
+    )
     environment.logger.error('a member has committed writes that the leader lacks', {
       memberId: toHexId(survivor),
       hint:

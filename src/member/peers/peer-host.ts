@@ -9,6 +9,7 @@ import { isPeerUrl, type PeerUrls, peerTimeouts } from '../../consensus/peers/in
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import { type ReplicatedStore, requireFreeName } from '../../store/index.js'
 import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../../wire/index.js'
+import type { Exclusions } from '../admission/exclusions.js'
 import { GatedTransport } from '../admission/gated-transport.js'
 import { type Identities, newIdentities } from '../admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from '../admission/identities-file.js'
@@ -46,7 +47,7 @@ export class PeerHost {
   /** Receives the encoded offer of a member that a recovery has left behind. */
   onReport: ((offer: string) => Promise<void>) | undefined
   /** Called when a peer reports that this member has writes that the leader lacks. */
-  onWritesLost: (() => void) | undefined
+  onWritesLost: ((peer: bigint) => void) | undefined
   /** Whether the latest start decision was to create a cluster. */
   #mayCreate: boolean
   readonly #identityGate: IdentityGate
@@ -84,7 +85,7 @@ export class PeerHost {
         this.#network.versionOf(id) ?? (await this.requests.statusOf(id, signal)).version,
       ask: (...given) => this.requests.introduce(...given),
       onReplaced: (peer) => rejections.onReplaced(peer),
-      onWritesLost: () => this.onWritesLost?.(),
+      onWritesLost: (peer) => this.onWritesLost?.(peer),
       onSecondCluster: (...found) => rejections.onSecondCluster(...found),
     })
     this.#identityGate = identityGate
@@ -185,9 +186,9 @@ export class PeerHost {
     })
   }
 
-  /** Stops all Raft groups from talking to a peer, or to all. Status requests still pass. */
-  shutOut(peer: bigint | 'all'): void {
-    this.#identityGate.shut(peer)
+  /** No Raft group talks to an excluded peer. Status requests still pass. */
+  exclude(change: (exclusions: Exclusions) => void): void {
+    this.#identityGate.exclude(change)
   }
 
   transport(groupId: bigint): Transport {

@@ -18,6 +18,7 @@ const scenarios = new Set([
   '3: partition b, blackout, old-disk a, heal, start ab, start c',
   '3: partition b, kill a, wait, blackout, old-disk a, heal, start ab, start c',
   '3 backup: backup-down, blackout, start ac, blackout, old-disk a, backup-up, start ab, wait, wait, wait, blackout, recover c any',
+  '3: blackout, start ac, blackout, start ac, blackout, start ac, blackout, old-disk a, start ab, wait, blackout, start abc',
   '1 backup auto: wipe a, start a, old-disk a, move a, recover a local',
   '1 backup auto: grow, grow, shrink a, lose-all',
   '3 backup topics: shrink b, grow, kill c, blackout, force c',
