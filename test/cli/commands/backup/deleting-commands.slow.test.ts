@@ -170,3 +170,18 @@ test.each([
   expect(await removedBy(problem)).toEqual(removed)
   expect((await accept(problem)).err).toContain(`records no ${problem}`)
 })
+
+test('accept backup-missing removes its file once, and not in a dry run', async () => {
+  const { accept, removedBy } = await memberWith(['backup-missing.json'])
+  expect(await removedBy('backup-missing --dry-run')).toEqual([])
+  expect(await removedBy('backup-missing')).toEqual(['data/backup-missing.json'])
+  expect((await accept('backup-missing')).err).toContain('records no missing backup')
+})
+
+test('accept needs a known problem, and a continuous backup to choose in', async () => {
+  const { run } = await onDisk(new SampleArchive())
+  expect((await run('accept anything')).err).toContain('use one of backup-not-current')
+  expect((await runLine('accept backup-not-current', {})).err).toContain('--backup-directory')
+  const { err } = await run('accept backup-not-current --backup-directory ~/backup --dry-run')
+  expect(err).toContain('has no continuous backup')
+})
