@@ -161,7 +161,9 @@ export function envScript(
     ? `${backupKeyExport}"$metastore_dir/${backupKeyFileName}"`
     : `# Forget the backup key of a folder that was sourced earlier.
 metastore_file=\${ETCDCTL_CERT:-none}
-[ "\${${backupKeyVariable}-}" != "\${metastore_file%/*}/${backupKeyFileName}" ] || unset ${backupKeyVariable}`
+[ "\${${backupKeyVariable}-}" != "\${metastore_file%/*}/${backupKeyFileName}" ] || unset ${backupKeyVariable}
+# Use a key that was added later.
+[ ! -f "$metastore_dir/${backupKeyFileName}" ] || ${backupKeyExport}"$metastore_dir/${backupKeyFileName}"`
   const title = `# Source this file to use cluster ${plan.token} as ${user}.`
   return `${title}
 metastore_file=\${BASH_SOURCE:-$0}

@@ -106,6 +106,8 @@ test("an env file replaces another folder's backup key, but not the user's own",
   expect(keyAfter('export METASTORE_BACKUP_KEY_FILE=/backup.key; . plain/admin/env')).toBe(
     '/backup.key',
   )
+  writeFileSync(pathOf('plain/admin/backup.key'), 'added later')
+  expect(keyAfter('. admin/env; . plain/admin/env')).toBe(pathOf('plain/admin/backup.key'))
 })
 
 test('a rotation keeps a changed backup key, and a new member gets it', async () => {
