@@ -14,8 +14,8 @@ export function recoverCommand(flags: MemberConfiguration): string {
   const { identityFile } = flags
   const settings = identityFile === undefined ? settingsOf(flags) : { 'config-file': identityFile }
   const words = Object.entries(settings).flatMap(([name, value]) => {
-    if (!value) return []
-    return value === true ? `--${name}=true` : `--${name} ${shellWord(value)}`
+    if (value === undefined || value === '') return []
+    return typeof value === 'boolean' ? `--${name}=${value}` : `--${name} ${shellWord(value)}`
   })
   return ['metastore recover', ...words].join(' ')
 }
@@ -35,7 +35,7 @@ function settingsOf(flags: MemberConfiguration): Settings {
     name: flags.name,
     'data-dir': flags.dataDirectory,
     'wal-dir': flags.walDirectory,
-    engine: flags.engine !== 'level' && flags.engine,
+    engine: flags.engine === 'level' ? undefined : flags.engine,
     'initial-advertise-peer-urls': advertisedPeerUrls(flags).join(),
     'initial-cluster': flags.initialCluster
       .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
@@ -44,10 +44,12 @@ function settingsOf(flags: MemberConfiguration): Settings {
     'initial-cluster-token': flags.initialClusterToken,
     'backup-directory': backups?.directory,
     'backup-key-file': backups?.keyFile,
-    'backup-continuous': backups?.continuous !== undefined,
+    'backup-continuous': backups?.continuous?.isDefault
+      ? undefined
+      : backups && backups.continuous !== undefined,
     // The TLS settings are checked against these URLs.
     'listen-peer-urls': peerTls && flags.listenPeerUrls?.map(({ text }) => text).join(),
-    'peer-auto-tls': peerTls?.ownCertificate !== undefined,
+    'peer-auto-tls': peerTls?.ownCertificate === undefined ? undefined : true,
     'peer-cert-file': pathOf(peerTls?.files.certificate),
     'peer-key-file': pathOf(peerTls?.files.key),
     'peer-client-cert-file': pathOf(peerTls?.files.clientCertificate),

@@ -56,7 +56,7 @@ test.each<[string, unknown, string, MetastoreOptions?]>([
   ['initial-auth', true, 'conflicts with auth', { auth: { users: {} } }],
   ['wal-dir', 'wal', 'requires a dataDirectory'],
   ['enable-log-rotation', true, 'requires an auditLog'],
-  ['restore-if-empty', true, "requires settings['backup-continuous']"],
+  ['restore-if-empty', true, "requires settings['backup-directory']"],
   ['backup-key-file', '', 'must not be empty'],
   ['backup-key-file', 'key', "requires settings['backup-directory']"],
 ])('rejects %s: %j', (name, value, problem, others) => {

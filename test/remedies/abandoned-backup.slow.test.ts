@@ -386,7 +386,7 @@ test('another cluster on the old target restores itself once it is current', asy
   const { cluster } = await archived(['a'])
   const other = cluster.addIsolatedMachine('other')
   const own = [...clusterFlags('other', ['other']), ...flags]
-  other.start(own.filter((flag) => flag !== '--restore-if-empty'))
+  other.start([...own, '--restore-if-empty=false'])
   await cluster.until(() => other.member !== undefined)
   await put(cluster, 'other', 'key', 'other')
   await roll(cluster, moved, ['a'])

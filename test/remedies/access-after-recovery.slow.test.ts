@@ -14,6 +14,7 @@ import { remediesOf, stopAll } from './simulated-operator.js'
 const flags = [
   `--backup-directory=${bucketUrl}`,
   '--backup-continuous',
+  '--restore-if-empty=false',
   '--backup-segment-interval=1s',
   '--audit-log=/audit.log',
 ]

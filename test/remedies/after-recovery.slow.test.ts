@@ -12,6 +12,7 @@ import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './si
 const backupFlags = [
   `--backup-directory=${bucketUrl}`,
   '--backup-continuous',
+  '--restore-if-empty=false',
   '--backup-segment-interval=1s',
 ]
 const setups = [

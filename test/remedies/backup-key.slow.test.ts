@@ -15,7 +15,7 @@ import { findingsOf, remediesOf } from './simulated-operator.js'
 
 const continuous = '--backup-continuous'
 const restoring = [continuous, '--restore-if-empty']
-const scheduled = ['--backup-every=5s', '--backup-keep=2']
+const scheduled = ['--backup-every=5s', '--backup-keep=2', '--backup-continuous=false']
 const noKey = '--backup-key-file=none'
 const faults = [
   { fault: 'no flag', keys: [], flags: [noKey] },

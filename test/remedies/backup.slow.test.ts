@@ -10,7 +10,12 @@ import { acceptNotCurrent } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverFrom } from './recover-steps.js'
 
-const flags = ['--engine=memory', `--backup-directory=${bucketUrl}`, '--backup-continuous']
+const flags = [
+  '--engine=memory',
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const settleMs = 12_000
 
 async function start(names = ['a']) {

@@ -7,7 +7,11 @@ import { acceptMissing } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
-const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backup = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const settleMs = 12_000
 
 async function start(names = 'a', more: string[] = []) {

@@ -11,7 +11,11 @@ import { recoverAndStart, runRecover } from './recover-steps.js'
 import { erase, errorOf, expectOneCluster, hintOf } from './startup-steps.js'
 
 const command = 'recover --config-file FILE'
-const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backup = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 
 /** Only `a` still runs. */
 async function withoutQuorum(flags: string[] = []) {

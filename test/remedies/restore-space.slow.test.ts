@@ -15,7 +15,12 @@ test.each([
 ])(
   'the stated space suffices to restore $from beside $otherMebibytes MiB',
   async ({ from, otherMebibytes }) => {
-    const flags = ['--engine=memory', `--backup-directory=${bucketUrl}`, '--backup-continuous']
+    const flags = [
+      '--engine=memory',
+      `--backup-directory=${bucketUrl}`,
+      '--backup-continuous',
+      '--restore-if-empty=false',
+    ]
     const cluster = await SimulatedCluster.start({ names: ['a'], flags })
     await put(cluster, 'a', 'key', 'kept')
     await cluster.advance(8000)

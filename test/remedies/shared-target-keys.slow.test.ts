@@ -13,6 +13,7 @@ import { remedyIn } from './printed.js'
 
 const [oldId, newId] = (await parseBackupKeys(oldKey + newKey, 'keys')).ids
 const often = '--backup-every=4s'
+const scheduled = ['--backup-continuous=false', '--backup-keep=2']
 const reencrypted = 're-encrypted the rest of the backup with the first key'
 const postponed = 'the backup keeps its old key, because a new one would lock out another cluster'
 
@@ -43,8 +44,7 @@ async function sharedTarget(...flags: string[]) {
 }
 
 test("a cluster changes its key beside another's snapshots, and each needs only its own", async () => {
-  const { cluster, giveKeys, saveMore, keysOf, hasKeyProblem } =
-    await sharedTarget('--backup-keep=2')
+  const { cluster, giveKeys, saveMore, keysOf, hasKeyProblem } = await sharedTarget(...scheduled)
   giveKeys('a', newKey, oldKey)
   await saveMore('a', 4)
   giveKeys('a', newKey)
@@ -62,7 +62,7 @@ test("a cluster changes its key beside another's snapshots, and each needs only 
 })
 
 test('a key change leaves the snapshots of a stopped cluster as they are', async () => {
-  const { giveKeys, other, saveMore, keysOf } = await sharedTarget('--backup-keep=2')
+  const { giveKeys, other, saveMore, keysOf } = await sharedTarget(...scheduled)
   other.kill()
   giveKeys('a', newKey, oldKey)
   await saveMore('a', 4)
@@ -72,6 +72,7 @@ test('a key change leaves the snapshots of a stopped cluster as they are', async
 test("a key change waits until another cluster's timeline is removed", async () => {
   const { cluster, giveKeys, other, saveMore, keysOf, hasKeyProblem } = await sharedTarget(
     '--backup-continuous',
+    '--restore-if-empty=false',
     '--backup-retention=4s',
   )
   giveKeys('a', newKey, oldKey)

@@ -8,7 +8,11 @@ import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { erase, errorOf, expectOneCluster } from './startup-steps.js'
 
 const names = ['a', 'b', 'c']
-const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backup = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const ownWal = '--wal-dir=/wal'
 
 async function withKey(flags: string[] = [], members = names) {

@@ -9,7 +9,11 @@ import { recoverInTurn } from './recover-steps.js'
 import { addAsNew, errorOf, expectOneCluster, hintOf } from './startup-steps.js'
 
 const names = ['a', 'b', 'c']
-const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backup = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const automatic = [...backup, '--restore-if-empty']
 
 /** Three members whose key is archived. Those that are not `initial` were added later. */

@@ -95,7 +95,7 @@ test("scheduled backups have their records, and leave another cluster's alone", 
     startMember({
       engine: 'level',
       dataDirectory: `${folder.path}/${name}`,
-      flags: ['--backup-directory', url, '--backup-keep=1', ...flags],
+      flags: ['--backup-directory', url, '--backup-continuous=false', '--backup-keep=1', ...flags],
     })
   const verified = async () => {
     const markers = await target.list('owners')

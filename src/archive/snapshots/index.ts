@@ -3,6 +3,7 @@ export {
   type Backup,
   type BackupOwner,
   listBackups,
+  listLatestSnapshots,
   listOwnedAlike,
   markSaved,
   reserveName,

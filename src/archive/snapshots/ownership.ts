@@ -142,6 +142,24 @@ export async function listOwnedAlike(
   return new Set(markers.flatMap((each) => (each.directoryId === owner ? each.snapshot : [])))
 }
 
+/** Returns each owner's newest verified snapshot, and every snapshot without a marker. Newest first. */
+export async function listLatestSnapshots(target: Target, signal: AbortSignal): Promise<string[]> {
+  const markers = await listMarkers({ target, signal })
+  const names = (await target.list('', { signal })).filter(
+    (name) => snapshotDateMs(name) !== undefined,
+  )
+  const marked = new Set(markers.map(({ snapshot }) => snapshot))
+  const owners = new Map(
+    markers.filter(({ isVerified }) => isVerified).map((each) => [each.snapshot, each.directoryId]),
+  )
+  const latest = new Map<bigint | string, string>()
+  for (const name of names.sort()) {
+    const owner = marked.has(name) ? owners.get(name) : name
+    if (owner !== undefined) latest.set(owner, name)
+  }
+  return [...latest.values()].sort().reverse()
+}
+
 function markerKey(snapshot: string, directoryId: bigint): string {
   return `${markerFolder}/${snapshot}.${directoryId.toString(16)}`
 }

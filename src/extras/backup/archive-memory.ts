@@ -94,6 +94,11 @@ export class ArchiveMemory {
     void this.#turns.run(() => this.#storeSeen())
   }
 
+  /** Whether this member has ever seen its cluster's archive at this URL. */
+  get hasSeenArchive(): boolean {
+    return this.#seen.base !== undefined || this.isMissing
+  }
+
   get isMissing(): boolean {
     return this.#missing !== undefined
   }

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { type Catalogue, hasWrites, readCatalogue } from '../../archive/format/index.js'
 import type { Target } from '../../archive/target/index.js'
 import { MetastoreError } from '../../base/errors/errors.js'
@@ -11,14 +12,19 @@ export interface ArchiveState {
   readonly unmounted: MetastoreError | undefined
 }
 
-/** Reads a member's own backup. @throws `backup-key`, or an error of the target */
+/**
+ * Reads a member's own backup.
+ * @param mayBeNew whether a missing directory that the member can create counts as empty
+ * @throws `backup-key`, or an error of the target
+ */
 export async function readArchiveState(
   target: Target,
   disk: MemberDisk,
   signal: AbortSignal | undefined,
+  mayBeNew = false,
 ): Promise<ArchiveState> {
   // Checked first, in case it is mounted during the listing.
-  const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
+  const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory, mayBeNew))
   await target.encryption?.check({ signal })
   const catalogue = await readCatalogue(target, signal)
   const { timelines, problems, snapshots } = catalogue
@@ -31,15 +37,22 @@ export async function readArchiveState(
 async function mountProblem(
   disk: MemberDisk,
   directory: string,
+  mayBeNew: boolean,
 ): Promise<MetastoreError | undefined> {
   const problem = (state: string, remedy: string) =>
     new MetastoreError(
       'backup-unreachable',
       `${directory} ${state}; mount it, or ${remedy} if the cluster is new`,
     )
-  if (!(await disk.fileSystem.exists(directory))) return problem('does not exist', 'create it')
-  return disk.checkWritable(directory).then(
+  const missing = problem('does not exist', 'create it')
+  let existing = directory
+  while (existing !== dirname(existing) && !(await disk.fileSystem.exists(existing))) {
+    if (!mayBeNew) return missing
+    existing = dirname(existing)
+  }
+  return disk.checkWritable(existing).then(
     () => undefined,
-    () => problem('is empty and not writable', 'make it writable'),
+    () =>
+      existing === directory ? problem('is empty and not writable', 'make it writable') : missing,
   )
 }

@@ -6,7 +6,7 @@ import { ContinuousBackup, findOwnBases } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { startJob } from '../../base/async/jobs.js'
 import { program } from '../../base/caller.js'
-import { messageOf } from '../../base/errors/errors.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
 import type { OpenedData } from '../../member/open/open-data.js'
@@ -17,23 +17,25 @@ import type { ArchiveMemory } from './archive-memory.js'
 import { KeyCheck } from './monitor/key-check.js'
 import { BackupMonitor, type Recoveries } from './monitor/monitor.js'
 import { ScheduledBackups } from './scheduled-backups.js'
+import { isSharedTarget } from './shared-target.js'
 import { checkStoredRecords } from './stored-records.js'
 
 /** A gap cannot be repaired, so it is reported only for long enough to be noticed. */
 const gapReportMs = 3_600_000
 const missingPollMs = 5000
+const sharingRetryMs = 2000
 
 /** A member's scheduled and continuous backups. Its peers count on it from its creation. */
 export class Backups {
   /** Undefined without continuous backup. */
-  readonly monitor: BackupMonitor | undefined
+  monitor: BackupMonitor | undefined
   readonly #data: OpenedData
   readonly #configuration: BackupConfiguration
   readonly #target: Target
   readonly #memory: ArchiveMemory
   readonly #recoveries: Recoveries
-  readonly #continuous: ContinuousBackup | undefined
-  readonly #marks: AbandonedMarks | undefined
+  #continuous: ContinuousBackup | undefined
+  #marks: AbandonedMarks | undefined
   readonly #key: KeyCheck
   readonly #closing = new AbortController()
   #topics: Topics | undefined
@@ -42,6 +44,8 @@ export class Backups {
   #comparedMs: number | undefined
   #checking: Promise<void> | undefined
   #lastError: string | undefined
+  /** When the target last failed to show whether it is shared. Undefined once it has. */
+  #unreadMs: number | undefined
 
   constructor(
     data: OpenedData,
@@ -83,9 +87,49 @@ export class Backups {
   }
 
   start(topics: Topics): void {
+    this.#topics = topics
+    if (!this.#configuration.continuous?.isDefault || this.#memory.hasSeenArchive)
+      this.#begin(topics)
+    // Closing does not wait for this, because a call to a hung file system cannot be canceled.
+    const { signal } = this.#closing
+    startJob('monitoring the backup', {
+      clock: this.#data.environment.clock,
+      signal,
+      run: () => this.#watch(topics, signal),
+      onError: this.#onError,
+    })
+  }
+
+  /** Nothing is written until the target has shown whether it is shared. */
+  async #beginIfKnown(topics: Topics, signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#data.environment
+    if (clock.nowMs() < (this.#unreadMs ?? Number.NEGATIVE_INFINITY) + sharingRetryMs) return
+    const isShared = await isSharedTarget(this.#data, this.#target, signal).catch(
+      (error: unknown) => {
+        if (signal.aborted || hasCode(error, 'no-leader')) return undefined
+        if (this.#unreadMs === undefined) logger.error('backup failed', { error })
+        this.#unreadMs = clock.nowMs()
+        this.#key.onFailure(error)
+        return undefined
+      },
+    )
+    if (isShared === undefined || signal.aborted) return
+    this.#unreadMs = undefined
+    if (isShared) {
+      logger.warn("saving only scheduled snapshots, because the backup holds another cluster's", {
+        location: this.#target.locate(),
+        hint: 'for a continuous backup, give this cluster its own --backup-directory, or pass --backup-continuous if the others are gone',
+      })
+      this.#continuous = undefined
+      this.monitor = undefined
+      this.#marks = undefined
+    }
+    this.#begin(topics)
+  }
+
+  #begin(topics: Topics): void {
     const { store, peers } = this.#data
     const { clock, logger } = this.#data.environment
-    this.#topics = topics
     this.#scheduled = new ScheduledBackups({
       configuration: this.#configuration,
       store,
@@ -104,24 +148,17 @@ export class Backups {
       this.#continuous.start()
       topics.archive = this.#continuous.records
     }
-    // Closing does not wait for these, because a call to a hung file system cannot be canceled.
-    const { signal } = this.#closing
-    startJob('monitoring the backup', {
-      clock,
-      signal,
-      run: () => this.#watch(signal),
-      onError: this.#onError,
-    })
-    this.#marks?.start(signal)
+    this.#marks?.start(this.#closing.signal)
   }
 
   /** Each part sends requests only when it is due. A slow check must not delay the writer's look at its timeline. */
-  async #watch(signal: AbortSignal): Promise<void> {
+  async #watch(topics: Topics, signal: AbortSignal): Promise<void> {
     this.#checking ??= this.#check(signal)
       .catch(this.#onError)
       .finally(() => {
         this.#checking = undefined
       })
+    if (this.#scheduled === undefined) return this.#beginIfKnown(topics, signal)
     if (this.monitor === undefined) return
     await this.#compareIfDue(signal)
     await this.monitor.refresh()
@@ -167,13 +204,15 @@ export class Backups {
   #report(): BackupReport {
     // Once this member is closing, peers take over instead of waiting for it.
     const continuous = this.#closing.signal.aborted ? undefined : this.#continuous
+    const isUnread = this.#unreadMs !== undefined
     return {
       lastBackupMs: this.#scheduled?.lastBackupMs,
-      isFailing: this.#scheduled?.isBackupFailing,
+      isFailing: this.#scheduled?.isBackupFailing ?? isUnread,
       isEncrypted:
         this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
       archive: continuous && {
         ...continuous.status(this.monitor?.correct),
+        ...(isUnread && { failing: true }),
         checkedMs: this.#memory.checkedMs || undefined,
       },
     }

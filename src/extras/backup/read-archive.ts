@@ -15,10 +15,11 @@ import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { FoundArchive } from '../../member/decide/facts.js'
 import type { Startup } from '../../member/startup.js'
 import { type ArchiveState, readArchiveState } from './archive-state.js'
+import { findOwnSnapshot } from './shared-target.js'
 
 /** @param state is read unless it is given */
 export async function readArchive(
-  { environment: { disk } }: Startup,
+  { configuration, environment: { disk } }: Startup,
   target: Target,
   signal: AbortSignal,
   state?: ArchiveState,
@@ -26,10 +27,19 @@ export async function readArchive(
   const members: ArchivedMember[] = []
   try {
     const location = target.locate()
-    const { catalogue, isUsed, unmounted } = state ?? (await readArchiveState(target, disk, signal))
+    const { continuous, isExpected = false } = configuration.backups ?? {}
+    const { catalogue, isUsed, unmounted } =
+      state ?? (await readArchiveState(target, disk, signal, !isExpected))
     const claim = pendingClaim(catalogue)
-    if (claim === undefined && !isUsed && catalogue.snapshots.length === 0) {
+    const isTaken = claim !== undefined || isUsed || (isExpected && catalogue.snapshots.length > 0)
+    // An archive that the cluster no longer writes may be far older than its snapshots.
+    if (continuous === undefined || !isTaken) {
       if (unmounted !== undefined) throw unmounted
+      const own = await findOwnSnapshot(configuration, target, signal)
+      if (own !== undefined) {
+        const message = `${location} has no continuous backup to restore, but ${own} may hold this cluster's data`
+        throw new MetastoreError('backup-not-found', message)
+      }
       return { facts: { kind: 'empty', members } }
     }
     // Even an archive that cannot be restored can lead to a running member.

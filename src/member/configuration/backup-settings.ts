@@ -15,7 +15,9 @@ export interface BackupConfiguration {
   /** Number of backups to keep. */
   readonly keep: number
   readonly includesRecords: boolean
-  /** Undefined without `--backup-continuous`. */
+  /** Whether `--restore-if-empty` was given, which says that the target exists and is this cluster's alone. */
+  readonly isExpected?: boolean
+  /** Undefined with `--backup-continuous=false`. */
   readonly continuous?: ContinuousBackupConfiguration | undefined
 }
 
@@ -23,9 +25,14 @@ export interface ContinuousBackupConfiguration {
   /** The interval between segments. */
   readonly intervalMs: number
   readonly retentionMs: number
+  /** Whether `--backup-continuous` was omitted. The cluster then begins no archive in a shared target. */
+  readonly isDefault: boolean
 }
 
-export function backupConfiguration(values: SettingValues): BackupConfiguration | undefined {
+export function backupConfiguration(
+  raw: RawValues,
+  values: SettingValues,
+): BackupConfiguration | undefined {
   const directory = values['backup-directory']
   if (directory === undefined) return undefined
   const { 'backup-every': everyMs, 'backup-keep': keep, 'backup-key-file': keyFile } = values
@@ -35,17 +42,31 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
+    ...(isOn(raw, values, 'restore-if-empty') && { isExpected: true }),
     ...(values['backup-continuous'] && {
       continuous: {
         intervalMs: values['backup-segment-interval'] ?? (isS3Url(directory) ? 5000 : 1000),
-        retentionMs: values['backup-retention'],
+        retentionMs: retentionOf(raw, values),
+        isDefault: !raw.has('backup-continuous'),
       },
     }),
   }
 }
 
+/** Unless `--backup-continuous` is given, the archive reaches as far back as scheduled snapshots would. */
+function retentionOf(raw: RawValues, values: SettingValues): number {
+  const retentionMs = values['backup-retention']
+  if (raw.has('backup-continuous')) return retentionMs
+  const keptMs = values['backup-keep'] * values['backup-every']
+  const [hasKeep, hasRetention] = [raw.has('backup-keep'), raw.has('backup-retention')]
+  if (hasKeep === hasRetention) return Math.max(keptMs, retentionMs)
+  return hasKeep ? keptMs : retentionMs
+}
+
 const continuousSettings: readonly SettingName[] = ['backup-segment-interval', 'backup-retention']
 const scheduleSettings: readonly SettingName[] = [
+  'backup-continuous',
+  'restore-if-empty',
   'backup-key-file',
   'backup-every',
   'backup-keep',
@@ -56,14 +77,19 @@ const scheduleSettings: readonly SettingName[] = [
 export function checkBackups(raw: RawValues, checks: Checks, dataDirectory: string): void {
   const { values } = checks
   const directory = values['backup-directory']
+  const isTurnedOff = !values['backup-continuous']
   if (directory !== undefined) {
     checks.compare('backup-directory', ['data-dir'], () =>
       locationProblem(directory, dataDirectory),
     )
+    checks.compare('backup-retention', [], () =>
+      isTurnedOff && raw.has('backup-retention')
+        ? 'has no effect with --backup-continuous=false; use --backup-keep'
+        : undefined,
+    )
     return
   }
-  // Turning the continuous backup off leaves its settings unused on purpose.
-  const isTurnedOff = raw.has('backup-continuous') && !values['backup-continuous']
+  // Turning the backup off leaves the settings of the continuous one unused on purpose.
   const names = isTurnedOff ? scheduleSettings : [...scheduleSettings, ...continuousSettings]
   for (const name of names.filter((each) => isOn(raw, values, each)))
     checks.compare(name, ['backup-directory'], () => 'requires --backup-directory')
@@ -78,14 +104,10 @@ function isOn(raw: RawValues, values: SettingValues, name: SettingName): boolean
 export function backupWarnings(raw: RawValues, values: SettingValues): string[] {
   const warn = (name: SettingName, text: string): string[] =>
     isOn(raw, values, name) ? [`${raw.get(name)?.origin}: ${text}`] : []
-  if (values['backup-directory'] === undefined) return []
-  if (!values['backup-continuous']) {
-    const text = `has no effect without --backup-continuous; only snapshots are written, and the newest ${values['backup-keep']} are kept (--backup-keep)`
-    return continuousSettings.flatMap((name) => warn(name, text))
-  }
+  if (values['backup-directory'] === undefined || !values['backup-continuous']) return []
   const keepText = 'does not limit the snapshots of --backup-continuous; use --backup-retention'
-  const warnings = warn('backup-keep', keepText)
-  if (values['backup-retention'] < values['backup-every']) {
+  const warnings = raw.has('backup-continuous') ? warn('backup-keep', keepText) : []
+  if (retentionOf(raw, values) < values['backup-every']) {
     const text =
       'backups are kept for up to twice --backup-every, which is longer than --backup-retention'
     warnings.push(...warn(raw.has('backup-retention') ? 'backup-retention' : 'backup-every', text))

@@ -60,7 +60,8 @@ export class Inquiry {
     this.#local = { disk, lostIds, recovery: startup.recovery?.record }
     this.#intervalMs = intervalMs
     this.#startMs = startup.environment.clock.nowMs()
-    const hasArchive = startup.configuration.backups?.continuous && disk.kind !== 'etcd'
+    const { backups, restoreIfEmpty } = startup.configuration
+    const hasArchive = (backups?.continuous || restoreIfEmpty) && disk.kind !== 'etcd'
     this.archive = { facts: { kind: hasArchive ? 'unread' : 'none', members: [] } }
   }
 

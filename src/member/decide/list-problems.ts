@@ -19,7 +19,7 @@ export function listProblems(
   const report = (outcome: string) => [
     problem('initial-cluster-outdated', `without its data, member ${flags.name} ${outcome}`),
   ]
-  if (flags.restoreIfEmpty) {
+  if (flags.restoreIfEmpty && flags.backups?.continuous) {
     const facts = afterLoss(flags, { kind: 'restorable', members, clusterId, revision: 1 })
     const isNeeded = mayRestore(facts) && voters.some(({ name }) => name === flags.name)
     return isNeeded && planStart(facts).kind !== 'restore' ? report('would not restore') : []

@@ -4,7 +4,7 @@ import { put } from '../../sim/scenarios/requests.js'
 import { SimulatedCluster } from '../../sim/simulated-cluster.js'
 import { bucketUrl } from '../../sim/world/bucket.js'
 
-const flags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const flags = [`--backup-directory=${bucketUrl}`, '--backup-continuous', '--restore-if-empty=false']
 const warning = 'the backup is ahead of this member'
 
 test.each([

@@ -8,7 +8,7 @@ import { bucketUrl } from '../../sim/world/bucket.js'
 import { waitFor } from '../../support/wait-for.js'
 
 const continuous = ['--backup-continuous', '--backup-retention=10s']
-const scheduled = ['--backup-keep=3']
+const scheduled = ['--backup-keep=3', '--backup-continuous=false']
 const often = '--backup-every=5s'
 const hashPrefix = '$2b$04$'
 const secrets = ['known-key', 'known-value', 'known-record', 'known-user', hashPrefix]
@@ -131,7 +131,11 @@ async function lockable(...flags: string[]) {
 }
 
 test('retention keeps a snapshot that it cannot open', async () => {
-  const { cluster, filesOf, lock } = await lockable(often, '--backup-keep=1')
+  const { cluster, filesOf, lock } = await lockable(
+    often,
+    '--backup-keep=1',
+    '--backup-continuous=false',
+  )
   const [snapshot] = filesOf('.db')
   lock(snapshot)
   await cluster.advance(settleMs)

@@ -3,14 +3,16 @@ import { fromFile, type Given, rejection } from './invoke.js'
 import { setup } from './setup.js'
 
 const warningsOf = (line: string) => setup({ words: line.split(' ') }).warnings
-const scheduled = '--backup-directory=backups'
-const continuous = `${scheduled} --backup-continuous`
+const directory = '--backup-directory=backups'
+const continuous = `${directory} --backup-continuous`
 
 test.each([
   ['--backup-every=1h', '--backup-every: requires --backup-directory'],
   ['--backup-keep=3', '--backup-keep: requires --backup-directory'],
   ['--backup-key-file=key', '--backup-key-file: requires --backup-directory'],
   ['--backup-directory= --backup-retention=1h', '--backup-retention: requires --backup-directory'],
+  ['--restore-if-empty', '--restore-if-empty: requires --backup-directory'],
+  [`${continuous}=false --backup-retention=720h`, '--backup-retention: has no effect with'],
   ['--backup-directory=gs://user:secret@bucket', 'unsupported URL'],
   ['--backup-directory=s3:/bucket', 'unsupported URL'],
   ['--backup-directory=~/backups', '"~" is not expanded'],
@@ -27,8 +29,6 @@ test('a file with relative paths does not hide an unexpanded "~"', () => {
 })
 
 test.each([
-  [`${scheduled} --backup-retention=720h`, '--backup-retention: has no effect without --backup-c'],
-  [`${scheduled} --backup-segment-interval=1s`, '--backup-segment-interval: has no effect'],
   [`${continuous} --backup-keep=3`, '--backup-keep: does not limit'],
   [`${continuous} --backup-retention=1h`, '--backup-retention: backups are kept for up to'],
   [`${continuous} --backup-every=720h`, '--backup-every: backups are kept for up to'],
@@ -38,13 +38,27 @@ test.each([
 
 test.each([
   '--backup-include-records=false --backup-continuous=false --backup-key-file=none',
-  `${scheduled} --backup-every=720h --backup-keep=3 --backup-include-records`,
+  `${directory} --backup-every=720h --backup-keep=3 --backup-include-records`,
   `${continuous} --backup-every=1h --backup-retention=1h --backup-segment-interval=2s`,
   `${continuous} --backup-retention=1h --backup-directory= --backup-continuous=false`,
   '--backup-directory=s3://bucket/prefix',
   '--data-dir=data --backup-directory=data-backups',
 ])('%s causes no warning', (line) => {
   expect(warningsOf(line)).toEqual([])
+})
+
+test.each([
+  ['', 168],
+  ['--backup-every=1h', 168],
+  ['--backup-every=48h', 336],
+  ['--backup-keep=30', 720],
+  ['--backup-every=1h --backup-keep=3', 3],
+  ['--backup-retention=48h', 48],
+  ['--backup-retention=48h --backup-keep=30', 720],
+  ['--backup-continuous --backup-keep=1', 168],
+])('with "%s", the archive covers %i hours', (line, hours) => {
+  const { backups } = setup({ words: `${directory} ${line}`.trim().split(' ') }).configuration
+  expect(backups.continuous.retentionMs).toBe(hours * 3_600_000)
 })
 
 const commandKey = { METASTORE_BACKUP_KEY_FILE: 'admin/backup.key' }
@@ -57,19 +71,19 @@ const [inFlag, inFile] = [
 const ignored = 'this member ignores METASTORE_BACKUP_KEY_FILE'
 
 test.each<[string, string, Given]>([
-  [ignored, inFlag, { words: [scheduled], environment: commandKey }],
+  [ignored, inFlag, { words: [directory], environment: commandKey }],
   [ignored, inFile, { file, environment: commandKey }],
   [ignored, inFlag, { file: overridable, environment: commandKey }],
-  ['--backup-key-file is empty', inFlag, { words: [scheduled, '--backup-key-file', ''] }],
+  ['--backup-key-file is empty', inFlag, { words: [directory, '--backup-key-file', ''] }],
   [
     '--backup-key-file is empty',
     inFlag,
-    { words: [scheduled, '--backup-key-file='], environment: { ETCD_BACKUP_KEY_FILE: 'key' } },
+    { words: [directory, '--backup-key-file='], environment: { ETCD_BACKUP_KEY_FILE: 'key' } },
   ],
   [
     'ETCD_BACKUP_KEY_FILE is empty',
     inFlag,
-    { words: [scheduled], environment: { ETCD_BACKUP_KEY_FILE: '' } },
+    { words: [directory], environment: { ETCD_BACKUP_KEY_FILE: '' } },
   ],
   [`${inFile} is empty`, inFile, { file: `${file}backup-key-file: ""` }],
   [`${inFile} is empty`, inFile, { file: `${file}backup-key-file:` }],
@@ -80,7 +94,7 @@ test.each<[string, string, Given]>([
 })
 
 test.each<Given>([
-  { words: [scheduled, '--backup-key-file=none'] },
+  { words: [directory, '--backup-key-file=none'] },
   { file: `${file}paths-relative-to-file: true\nbackup-key-file: none` },
 ])('%j confirms unencrypted backups', (given) => {
   const { configuration, warnings } = setup({ ...given, environment: commandKey })
@@ -91,13 +105,13 @@ test.each<[string, Given]>([
   [
     'the flag',
     {
-      words: [scheduled, '--backup-key-file=key'],
+      words: [directory, '--backup-key-file=key'],
       environment: { ...commandKey, ETCD_BACKUP_KEY_FILE: '' },
     },
   ],
   [
     'the variable',
-    { words: [scheduled], environment: { ...commandKey, ETCD_BACKUP_KEY_FILE: 'key' } },
+    { words: [directory], environment: { ...commandKey, ETCD_BACKUP_KEY_FILE: 'key' } },
   ],
   ['the file', { file: `${file}backup-key-file: key`, environment: commandKey }],
   [
@@ -112,7 +126,7 @@ test.each<[string, Given]>([
 
 test.each<Given>([
   { words: ['--backup-key-file='], environment: commandKey },
-  { words: [scheduled], environment: { METASTORE_BACKUP_KEY_FILE: '' } },
+  { words: [directory], environment: { METASTORE_BACKUP_KEY_FILE: '' } },
 ])('no key is missed in %j', (given) => {
   expect(setup(given).warnings).toEqual([])
 })

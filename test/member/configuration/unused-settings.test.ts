@@ -10,7 +10,7 @@ const withVariables = (environment: Record<string, string>): Given => ({ ...besi
 
 test.each<[string, Given]>([
   ['--data-dir: would be ignored', beside('--data-dir=/other')],
-  ['--backup-continuous: would be ignored', beside('--backup-continuous')],
+  ['--backup-continuous: would be ignored', beside('--backup-continuous=false')],
   ['--trusted-ca-file: would be ignored', beside('--trusted-ca-file=ca')],
   ['ETCD_BACKUP_KEY_FILE: would be ignored', withVariables({ ETCD_BACKUP_KEY_FILE: 'key' })],
   ['ETCD_DATA_DIR: would be', { ...withVariables({ ETCD_DATA_DIR: '/d' }), file: 'name: a' }],

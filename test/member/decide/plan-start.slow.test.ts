@@ -27,7 +27,7 @@ const [clusterId, memberId] = [9n, 97n]
 const identity = { clusterId, memberId, initialMembers: membersOf('abc') }
 const error = new MetastoreError('data-lost', 'as found')
 const etcdOffer = SeedOffer.create({ appliedIndex: 10, revision: 5, term: 3, membershipId: 1n })
-const backup = ['--backup-directory=/backup', '--backup-continuous']
+const backup = ['--backup-directory=/backup', '--backup-continuous', '--restore-if-empty=false']
 const restoring = [...backup, '--restore-if-empty']
 
 const disks = {

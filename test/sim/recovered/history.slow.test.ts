@@ -123,7 +123,7 @@ test('a restore keeps only the history that fits the disk', async () => {
 })
 
 test('the watches of a cluster that has started empty do not resume in the restored history', async () => {
-  const site = await Site.start(backupFlags.filter((flag) => flag !== '--restore-if-empty'))
+  const site = await Site.start([...backupFlags, '--restore-if-empty=false'])
   const { cluster } = site
   for (let at = 0; at < 10; at++) await put(cluster, 'a', 'key', `${at}`)
   await cluster.advance(3000)

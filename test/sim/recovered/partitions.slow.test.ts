@@ -152,7 +152,11 @@ test('a member that rejoins a running cluster brings its partitions', async () =
 })
 
 test('the partitions of lost machines come from the last snapshot', async () => {
-  const flags = [`--backup-directory=${bucketUrl}`, '--backup-every=1m']
+  const flags = [
+    `--backup-directory=${bucketUrl}`,
+    '--backup-every=1m',
+    '--backup-continuous=false',
+  ]
   const site = await TopicSite.open({ flags })
   await site.append('saved')
   await site.cluster.advance(130_000)

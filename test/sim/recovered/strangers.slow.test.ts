@@ -98,7 +98,7 @@ test('a member that started empty at a new address is told how to restore its fo
   await put(cluster, 'a', 'key', 'old')
   await cluster.advance(settleMs)
   cluster.kill('a')
-  const flags = aloneFlags('moved').filter((flag) => flag !== '--restore-if-empty')
+  const flags = [...aloneFlags('moved'), '--restore-if-empty=false']
   cluster.machine('moved').start(flags)
   await cluster.converged(['moved'])
   await put(cluster, 'moved', 'key', 'new')

@@ -18,7 +18,7 @@ class ClockSite extends TopicSite {
 
   /** Starts a sole member, whose clock nobody can overrule. */
   static async boot(errorMs: number): Promise<ClockSite> {
-    const flags = backupFlags.filter((flag) => flag !== '--restore-if-empty')
+    const flags = [...backupFlags, '--restore-if-empty=false']
     const site = new ClockSite(new SimulatedCluster({ names: ['a'], flags }))
     site.names = ['a']
     site.errorMs = errorMs

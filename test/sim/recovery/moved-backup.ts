@@ -61,7 +61,7 @@ export async function cloneWithOwnUrl(stage: Stage, name: string, count: string)
   const clone = site.addMachine('trial', site.machine(name).disk)
   const url = addTarget(site)
   const flags = [...clusterFlags(clone.name, [clone.name]), ...site.commonFlags]
-  flags.push(`--backup-directory=${url}`, '--backup-continuous')
+  flags.push(`--backup-directory=${url}`, '--backup-continuous', '--restore-if-empty=false')
   if (Number(count) % 2 === 0) flags.push('--force-new-cluster')
   else if (!(await site.complete(site.recoverOn(clone, flags, { from: 'local' }))).isDone) return
   clone.start(flags)

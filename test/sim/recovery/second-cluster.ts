@@ -26,6 +26,7 @@ export function rebuild(stage: Stage, count: string): Promise<void> {
   const flagsOf = (isStart: boolean) => [
     '--backup-directory=/second/backup',
     '--backup-continuous',
+    '--restore-if-empty=false',
     `--backup-key-file=${isMistaken && !isStart ? sourceKeyFile : ownKeyFile}`,
   ]
   return recoverSecond(stage, flagsOf, { startKeyFile: ownKeyFile })

@@ -128,7 +128,7 @@ export class Site {
     if (this.#enlisted.has(name)) flags.push('--initial-cluster-state=existing')
     if (this.has('auto')) flags.push('--auto-replace', '--auto-promote')
     if (!this.has('backup')) return flags
-    if (this.has('auto')) flags.push('--restore-if-empty')
+    flags.push(this.has('auto') ? '--restore-if-empty' : '--restore-if-empty=false')
     // The pinned scenarios without topics depend on the timing of a backup without records.
     if (!this.has('topics')) flags.push('--backup-include-records=false')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)

@@ -177,12 +177,19 @@ export function flagsOf(scenario: Scenario): string[] {
 function backupFlags({ archive, writesBackups }: Scenario): string[] {
   if (archive === undefined) {
     return writesBackups
-      ? ['--backup-directory=/backups', '--backup-every=3s', '--backup-keep=2']
+      ? [
+          '--backup-directory=/backups',
+          '--backup-every=3s',
+          '--backup-keep=2',
+          '--backup-continuous=false',
+          '--restore-if-empty=false',
+        ]
       : []
   }
   return [
     `--backup-directory=${bucketUrl}`,
     '--backup-continuous',
+    '--restore-if-empty=false',
     '--backup-segment-interval=300ms',
     `--backup-every=${archive.everyMs}ms`,
     `--backup-retention=${archive.retentionMs}ms`,

@@ -10,7 +10,11 @@ const directory = '/backups'
 const owners = `${directory}/owners`
 
 test('a follower writes the backups, another takes over when it is killed, and the leader reports their age', async () => {
-  const flags = [`--backup-directory=${directory}`, '--backup-every=1s']
+  const flags = [
+    `--backup-directory=${directory}`,
+    '--backup-every=1s',
+    '--backup-continuous=false',
+  ]
   const cluster = await SimulatedCluster.start({ flags })
   const savedBy = (name: string) => cluster.logs(name, 'saved backup').length
   const nextWriter = async () => {
@@ -48,7 +52,12 @@ test('a follower writes the backups, another takes over when it is killed, and t
 })
 
 test('scheduled backups have a records file for as long as there are topics', async () => {
-  const flags = [`--backup-directory=${bucketUrl}`, '--backup-every=1s', '--backup-keep=1']
+  const flags = [
+    `--backup-directory=${bucketUrl}`,
+    '--backup-every=1s',
+    '--backup-keep=1',
+    '--backup-continuous=false',
+  ]
   const site = await TopicSite.open({ flags, names: 'a' })
   const { cluster } = site
   const recordsFiles = () =>

@@ -9,7 +9,11 @@ import { put } from './requests.js'
 const names = ['a', 'b', 'c']
 /** It has the lowest ID. */
 const loader = 'c'
-const backupFlags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backupFlags = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const data = { 'data/in-snapshot': 'first', 'data/in-log': 'second' }
 
 let lost: SimulatedCluster

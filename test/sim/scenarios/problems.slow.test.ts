@@ -90,7 +90,7 @@ test('a disk is reported before it rejects data, and until it has space again', 
 })
 
 describe.each([
-  ['scheduled', []],
+  ['scheduled', ['--backup-continuous=false']],
   ['continuous', ['--backup-continuous']],
 ])('%s backups of an idle cluster', (_, mode) => {
   async function backedUp(location: string, names = ['a']) {

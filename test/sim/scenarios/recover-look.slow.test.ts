@@ -6,7 +6,11 @@ import { clusterFlags, configurationOf } from '../world/machine.js'
 import { engineFlags, expectEqualData, leaderFirst, memberNames, put, read } from './requests.js'
 
 const names = ['a', 'b', 'c']
-const backupFlags = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backupFlags = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const settleMs = 7000
 
 async function start(flags: readonly string[]) {

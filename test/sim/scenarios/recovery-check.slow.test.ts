@@ -6,7 +6,11 @@ import { bytes } from '../../support/requests.js'
 import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 
-const continuous = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const continuous = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const restoring = [...continuous, '--restore-if-empty']
 
 async function problemsOf(cluster: SimulatedCluster): Promise<string[]> {

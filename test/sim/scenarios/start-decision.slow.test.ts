@@ -7,7 +7,11 @@ import { durationMs, put, read, replaced } from './requests.js'
 
 const impatient = '--wait-cluster-ready-timeout=500ms'
 const flags = [impatient, '--auto-replace', '--auto-replace-after=1s']
-const backup = [`--backup-directory=${bucketUrl}`, '--backup-continuous']
+const backup = [
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const listOf = (names: string) =>
   `--initial-cluster=${[...names].map((name) => `${name}=${peerUrlOf(name)}`)}`
 const decisionsOf = (cluster: SimulatedCluster, name: string) =>

@@ -7,7 +7,12 @@ import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags, configurationOf } from '../world/machine.js'
 import { put } from './requests.js'
 
-const flags = ['--engine=memory', `--backup-directory=${bucketUrl}`, '--backup-continuous']
+const flags = [
+  '--engine=memory',
+  `--backup-directory=${bucketUrl}`,
+  '--backup-continuous',
+  '--restore-if-empty=false',
+]
 const restoreFlags = [...clusterFlags('a', ['a']), '--engine=memory']
 const settleMs = 7000
 

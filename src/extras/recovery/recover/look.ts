@@ -2,7 +2,11 @@
 
 import type { Target } from '../../../archive/target/index.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
-import type { MemberConfiguration } from '../../../member/configuration/index.js'
+import { isAt } from '../../../base/network/peer-address.js'
+import {
+  advertisedPeerUrls,
+  type MemberConfiguration,
+} from '../../../member/configuration/index.js'
 import type { MemberEnvironment, MemberTls } from '../../../member/environment.js'
 import { peerConnectionOptions } from '../../../member/peers/peer-connections.js'
 import type { ArchiveRestoreOptions } from '../../backup/restore/restore-archive.js'
@@ -72,5 +76,11 @@ export async function lookAtConfigured(
 ): Promise<RecoveryFacts['backup']> {
   if (configured === undefined) return undefined
   const found = await lookAtBackup(configured, environment, storedClusterIds(own)[0])
-  return { ...found, isContinuous: configuration.backups?.continuous !== undefined }
+  const continuous = configuration.backups?.continuous
+  // Other clusters must not find this one's offers and claim in a target that is shared for snapshots.
+  const hasArchive =
+    found.members.some((each) => isAt(each, advertisedPeerUrls(configuration))) ||
+    (found.kind === 'data' && found.history.clusterId === storedClusterIds(own)[0])
+  const mayBeShared = continuous?.isDefault && found.snapshot !== undefined && !hasArchive
+  return { ...found, isContinuous: continuous !== undefined && !mayBeShared }
 }

@@ -1,0 +1,77 @@
+// Tells a cluster's backups from those of other clusters at the same target.
+
+import { listRestores, readCatalogue } from '../../archive/format/index.js'
+import { listBackups, listLatestSnapshots } from '../../archive/snapshots/index.js'
+import { openObject, type Target } from '../../archive/target/index.js'
+import { findOwnBases } from '../../archive/writer/index.js'
+import { hasCode } from '../../base/errors/errors.js'
+import { isAt } from '../../base/network/peer-address.js'
+import { advertisedPeerUrls, type MemberConfiguration } from '../../member/configuration/index.js'
+import type { OpenedData } from '../../member/open/open-data.js'
+import { EtcdSnapshot } from '../../store/backup/index.js'
+
+/**
+ * Finds a snapshot that lists one of the configured members, among the latest of each cluster.
+ * A damaged one counts, because it may.
+ * @throws an error of the target
+ */
+export async function findOwnSnapshot(
+  flags: MemberConfiguration,
+  target: Target,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  for (const name of await listLatestSnapshots(target, signal))
+    if ((await listsMembers(flags, target, name, signal)) !== false) return name
+  return undefined
+}
+
+/**
+ * Whether the target holds another cluster's snapshots, and no archive that this cluster continues.
+ * @throws `no-leader` until the cluster's bootstrap is known, or an error of the target
+ */
+export async function isSharedTarget(
+  { configuration, identity: { clusterId }, peers, time }: OpenedData,
+  target: Target,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const owner = peers.directory
+  const bootstrap = { clusterId, directories: owner.backupOwners() }
+  if ((await findOwnBases(target, bootstrap, signal)).length > 0) return false
+  const backups = await listBackups({ target, owner, dateMs: time.dateMs, signal })
+  const latest = await listLatestSnapshots(target, signal)
+  const foreign = backups.filter(
+    ({ state, snapshot }) => state === 'foreign' && latest.includes(snapshot),
+  )
+  if (foreign.length === 0) return false
+  // A restored cluster is a new owner, so the backups that it came from look foreign too.
+  const isRestored = owner.standing.restoredRevision > 0
+  if (isRestored || backups.every(({ state }) => state !== 'saved')) {
+    const { timelines } = await readCatalogue(target, signal)
+    const ids = [
+      ...timelines.map((each) => BigInt(`0x${each.clusterId}`)),
+      ...(await listRestores(target, signal)).map((each) => each.clusterId),
+    ]
+    if (ids.includes(clusterId)) return false
+  }
+  for (const { snapshot } of foreign)
+    if (!isRestored || !(await listsMembers(configuration, target, snapshot, signal))) return true
+  return false
+}
+
+/** Returns undefined if the snapshot is damaged. */
+async function listsMembers(
+  flags: MemberConfiguration,
+  target: Target,
+  name: string,
+  signal: AbortSignal,
+): Promise<boolean | undefined> {
+  const listed = flags.initialCluster.flatMap(({ peerUrls }) => peerUrls)
+  const urls = [...advertisedPeerUrls(flags), ...listed]
+  try {
+    const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+    return (await snapshot.cluster()).members.some((each) => isAt(each, urls))
+  } catch (error) {
+    if (hasCode(error, 'data-corrupt')) return undefined
+    throw error
+  }
+}

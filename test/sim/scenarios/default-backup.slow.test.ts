@@ -1,0 +1,107 @@
+// What `--backup-directory` gives without other flags.
+
+import { expect, test } from 'vitest'
+import { bytes } from '../../support/requests.js'
+import { SimulatedCluster } from '../simulated-cluster.js'
+import { bucketUrl } from '../world/bucket.js'
+import { clusterFlags } from '../world/machine.js'
+
+const flags = ['--engine=memory', `--backup-directory=${bucketUrl}`]
+const scheduled = ['--backup-continuous=false']
+const often = ['--backup-every=4s', '--backup-keep=2']
+const shared = "saving only scheduled snapshots, because the backup holds another cluster's"
+const key = bytes('key')
+
+const storeOf = (cluster: SimulatedCluster) => cluster.store('a')
+const filesOf = ({ bucket }: SimulatedCluster) => [...bucket.objects.keys()]
+const archiveOf = (cluster: SimulatedCluster) =>
+  filesOf(cluster).filter((name) => name.startsWith('continuous/'))
+const savedBy = (cluster: SimulatedCluster, name: string) =>
+  cluster.logs(name, 'saved backup').map(({ fields }) => `${fields.path}`.split('/').at(-1))
+
+/** Starts the cluster `a`, and returns once its key is backed up. */
+async function backedUp(first: readonly string[] = []) {
+  const cluster = new SimulatedCluster({ flags, names: ['a'] })
+  await cluster.start('a', [...often, ...first])
+  await cluster.complete(storeOf(cluster).put({ key, value: bytes('kept') }))
+  await cluster.advance(8000)
+  return cluster
+}
+
+async function startOther(cluster: SimulatedCluster, more: readonly string[]) {
+  cluster.addIsolatedMachine('z').start([...clusterFlags('z', ['z']), ...flags, ...more])
+  await cluster.until(() => savedBy(cluster, 'z').length > 0)
+}
+
+async function expectRestore(cluster: SimulatedCluster) {
+  cluster.wipeDisk('a')
+  await cluster.start('a')
+  const { kvs } = await cluster.complete(storeOf(cluster).range({ key }))
+  expect(kvs[0]?.value.toString()).toBe('kept')
+}
+
+test('an empty member restores the backup', async () => {
+  await expectRestore(await backedUp())
+})
+
+test('a cluster with scheduled snapshots begins an archive beside them', async () => {
+  const cluster = await backedUp(scheduled)
+  const earlier = savedBy(cluster, 'a').slice(-2)
+  cluster.kill('a')
+  await cluster.start('a', often)
+  await cluster.advance(20_000)
+  expect(filesOf(cluster)).toEqual(expect.arrayContaining(earlier))
+  await expectRestore(cluster)
+})
+
+test.each([[[]], [scheduled]])(
+  'an empty member with %j exits beside its scheduled snapshots',
+  async (mode) => {
+    const cluster = await backedUp(scheduled)
+    await startOther(cluster, scheduled)
+    cluster.wipeDisk('a')
+    await expect(cluster.start('a', mode)).rejects.toThrow(/cluster's data.*metastore recover/s)
+    await cluster.start('a', [...mode, '--restore-if-empty=false'])
+  },
+)
+
+test("a new cluster starts beside another's snapshots, and begins no archive", async () => {
+  const cluster = await backedUp(scheduled)
+  await startOther(cluster, [])
+  expect([cluster.logs('z', shared).length, archiveOf(cluster)]).toEqual([1, []])
+})
+
+test('a cluster that shares its target keeps to snapshots, even after an outage', async () => {
+  const cluster = await backedUp(scheduled)
+  await startOther(cluster, scheduled)
+  cluster.kill('a')
+  cluster.bucket.isUnreachable = (name) => name === 'a'
+  await cluster.start('a', often)
+  await cluster.until(() => cluster.logs('a', 'backup failed').length > 0)
+  expect(cluster.machine('a').port.services.statuses.own().backups.failing).toBe(true)
+  cluster.bucket.isUnreachable = () => false
+  const count = savedBy(cluster, 'a').length
+  await cluster.until(() => savedBy(cluster, 'a').length > count + 3)
+  expect([cluster.logs('a', shared).length, archiveOf(cluster)]).toEqual([1, []])
+  expect(filesOf(cluster)).toEqual(expect.arrayContaining(savedBy(cluster, 'z')))
+
+  cluster.kill('a')
+  await cluster.start('a', ['--backup-continuous'])
+  await cluster.until(() => archiveOf(cluster).length > 0)
+})
+
+test("a cluster continues its archive beside another's snapshots, also after a restore", async () => {
+  const cluster = await backedUp()
+  await startOther(cluster, scheduled)
+  await expectRestore(cluster)
+  await cluster.complete(storeOf(cluster).put({ key: bytes('later') }))
+  await cluster.advance(8000)
+  await expectRestore(cluster)
+  const { count } = await cluster.complete(storeOf(cluster).range({ key: bytes('later') }))
+  expect([count, cluster.logs('a', shared)]).toEqual([1, []])
+})
+
+test('a first start creates a missing backup directory', async () => {
+  const cluster = await backedUp(['--backup-directory=/new/backups'])
+  expect(savedBy(cluster, 'a')).not.toEqual([])
+})
