@@ -158,7 +158,7 @@ const backups = [
   graph(
     'Continuous backup lag',
     's',
-    'Age of the oldest change that is not archived. Empty without --backup-continuous.',
+    'Age of the oldest change that is not archived. Empty without a continuous backup.',
     { lag: `max(${gauge('metastore_archive_lag_seconds')})` },
   ),
   graph(

@@ -104,6 +104,7 @@ securityContext:
 - --auto-replace-after=5s
 {{- with include "metastore.backupDirectory" . }}
 - {{ print "--backup-directory=" . | quote }}
+{{- /* An image before 0.11.0 does not have these defaults. */}}
 - --backup-continuous=true
 - --restore-if-empty=true
 {{- end }}
