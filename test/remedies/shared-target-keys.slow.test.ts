@@ -13,7 +13,7 @@ import { remedyIn } from './printed.js'
 
 const [oldId, newId] = (await parseBackupKeys(oldKey + newKey, 'keys')).ids
 const often = '--backup-every=4s'
-const scheduled = ['--backup-continuous=false', '--backup-keep=2']
+const scheduled = ['--backup-continuous=false', '--restore-if-empty=false', '--backup-keep=2']
 const reencrypted = 're-encrypted the rest of the backup with the first key'
 const postponed = 'the backup keeps its old key, because a new one would lock out another cluster'
 

@@ -74,6 +74,7 @@ test.each([false, true])('an empty member saves no backup (continuous: %s)', asy
     '--backup-directory=/backups',
     '--backup-every=1s',
     `--backup-continuous=${continuous}`,
+    '--restore-if-empty=false',
   ]
   const cluster = new SimulatedCluster({ flags })
   await cluster.start('a')
