@@ -55,7 +55,9 @@ Each of the \`sources\` has \`kind\`, \`name\`, \`location\`, \`state\`, \`revis
 [\`losses\`](../operations/recover.md#read-the-plan) has \`revisions\`, \`records\` and \`unknown\`.
 \`access\` has \`comparedWith\`, \`kept\`, \`changes\`, the \`droppedUsers\` of \`--keep-access\`, \`unread\` and \`notes\`.
 Its \`changes.widens\` says whether anyone gains access, and \`comparedWith\` is null if nothing newer was readable`,
-  accept: 'the current `timeline` and its `revision`, or for `backup-missing` the `dataDirectory`',
+  accept:
+    'for `backup-not-current`, the current `timeline` and its `revision`; for `recovery-ignored`, the deleted `files`; otherwise the `dataDirectory`',
+  'snapshot delete': '`timeline`, and the names of its `snapshots`',
   'snapshot save': `\`path\`, ${snapshot}. With a backup key, it adds \`keyId\` and \`keyFile\`. A dry run has \`replaced\``,
   'snapshot status': `\`path\`, \`compactedRevision\`, \`users\`, \`sizeBytes\`, \`savedBy\`, \`storageVersion\`, \`checksum\`, ${snapshot}`,
   'snapshot restore': `\`name\`, \`dataDirectory\`, ${snapshot}. A dry run has \`maxRevision\``,
