@@ -215,7 +215,7 @@ describe.each([1, 2])('a member from another bootstrap, at start %d', (starts) =
     for (const name of names) await cluster.stop(name)
     const disks = ['a', 'b'].map((name) => cluster.machine(name).disk)
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    for (const name of ['a', 'b']) cluster.launch(name)
+    for (const name of ['a', 'b']) cluster.launch(name, ['--confirm-first-start'])
     await cluster.converged()
     // A member that is not behind records no mismatch.
     for (const value of ['new', 'theirs']) await put(cluster, 'a', 'key', value)
