@@ -14,7 +14,7 @@ type Settings = ReadonlyMap<string, unknown>
 
 /** Describe one member, its folder or a single start. */
 const ownSetting =
-  /^(name|data-dir|initial-.*|.*-urls|paths-relative-to-file|flags-override-file|replace|force-new-cluster|migrate-from-etcd|(.*\.|peer-)?(cert|key|trusted-ca)-file)$/
+  /^(name|data-dir|initial-.*|(listen|advertise)-.*-urls|paths-relative-to-file|flags-override-file|replace|force-new-cluster|migrate-from-etcd|(.*\.|peer-)?(cert|key|trusted-ca)-file)$/
 
 /**
  * Returns `text` with the settings that the files at `paths` have in common, and their names.

@@ -111,6 +111,7 @@ test('a new folder gets the edits that the others share, but none for one member
       .replace(/backup-directory: .*/, 'backup-directory: s3://bucket/new')
       .replace('  key-file: peer.key\n', '$&  crl-file: /etc/peers.crl\n')
     writeFileSync(fileOf(name), `${text}backup-retention: 1h\nbackup-retention: 2160h\n`)
+    appendFileSync(fileOf(name), 'anonymous-client-urls: true\n')
   }
   // Earlier releases wrote the second line, which repeats the default.
   appendFileSync(fileOf('a'), 'force-new-cluster: true\nbackup-include-records: true\n')
@@ -125,6 +126,7 @@ test('a new folder gets the edits that the others share, but none for one member
   expect(parse(text)).toMatchObject({
     name: 'c',
     'restore-if-empty': true,
+    'anonymous-client-urls': true,
     'backup-retention': '2160h',
     'backup-directory': 's3://bucket/new',
     'peer-transport-security': { 'key-file': 'peer.key', 'crl-file': '/etc/peers.crl' },
