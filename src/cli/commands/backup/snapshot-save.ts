@@ -117,7 +117,11 @@ export async function saveSnapshot(
   printResult(saved, path, key, process, command.flags.json)
   printWarnings(saved, path, process)
   if (recordsError === undefined) return
-  const problem = `${messageOf(recordsError)}; ${path} has the keys, but no topic records`
+  // etcd 3.4 keeps the mark of the snapshot that it was restored from, so it looks like a proxy.
+  const hint = hasCode(recordsError, 'unimplemented')
+    ? '; save from a member instead of a proxy, or from etcd with --include-records=false'
+    : ''
+  const problem = `${messageOf(recordsError)}; ${path} has the keys, but no topic records${hint}`
   // --allow-stale asks for whatever a member without a quorum can give.
   if (!isStale) throw new MetastoreError('backup-failed', problem, { cause: recordsError })
   printProblem(process.stderr, problem)
