@@ -359,6 +359,20 @@ test('in a directory, a snapshot gets its name after its records', async () => {
   expect(suffixes).toEqual(['.1.part', '.records', '', '.1'])
 })
 
+test('a backup whose records fail stays reported, and does not replace a complete one', async () => {
+  await using folder = await temporaryFolder('bucket')
+  const failing = { ...topics }
+  const options = { topics: failing, configuration: { includesRecords: true } }
+  await using member = await startBackups(folder.path, 1n, topicSnapshot, options)
+  await member.idle()
+  const complete = await listArchive(folder.path)
+  failing.exportRecords = () => Promise.reject(new MetastoreError('permission-denied'))
+  await member.next()
+  await member.clock.advance(minuteMs / 2).then(member.idle)
+  expect(member.backups.isBackupFailing).toBe(true)
+  expect(await listArchive(folder.path)).toEqual(expect.arrayContaining(complete))
+})
+
 test('a snapshot that a stale listing omits keeps its records and its marker', async () => {
   await using folder = await temporaryFolder('bucket')
   const target = await openTarget(folder.path)

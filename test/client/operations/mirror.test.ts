@@ -292,7 +292,13 @@ describe('without --overwrite, a source', () => {
     ['is restored', (source) => source.restore(2), outrun],
     ['is restored, and resumes', (source) => source.restore(7), [{ b: '' }, { 'a/3': 'x' }, {}]],
     ['starts on an old disk', oldDisk(3), outrun],
-    ['starts on an old disk in an earlier term', oldDisk(1), outrun],
+    ['starts on an old disk in an earlier term', oldDisk(1), [...others, {}, { 'a/3': 'x' }]],
+    [
+      'is another cluster',
+      (source) => Object.assign(oldDisk(2)(source), { clusterId: 2n }),
+      outrun,
+    ],
+    ['is emptied', (source) => source.history.splice(2), outrun],
     ['starts on an old disk in the same term', oldDisk(2), Array(15).fill({ 'a/1': 'busy' })],
   ])('that %s before a compaction changes nothing', async (_name, change, written) => {
     const { destination, log } = await compactAfter(change, written)
