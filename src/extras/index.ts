@@ -7,6 +7,7 @@ import { Backups } from './backup/backups.js'
 import { backupOpener } from './backup/open-backup-target.js'
 import { readArchive } from './backup/read-archive.js'
 import { Fence } from './recovery/fence/fence.js'
+import { holdIfBehindBackup } from './recovery/fence/old-disk.js'
 import { publishAsSeed, writerPublication } from './recovery/fence/publish-recovery.js'
 import { loadRecovery } from './recovery/recover/load-steps.js'
 import { describeData, describeIfWaiting, readmit } from './recovery/running/recovered-peers.js'
@@ -41,6 +42,7 @@ export const extras: MemberExtras = {
     const fence = new Fence(startup, peers, rejections, memory)
     problems.register(() => fence.problems)
     let published: Promise<void> | undefined
+    let outdated: Error | undefined
     let progress: RecoveryProgress | undefined
     return {
       appliedLogBytes:
@@ -51,10 +53,15 @@ export const extras: MemberExtras = {
         problems.register(() => progress?.problems ?? [])
         return progress
       },
-      async admit(data) {
+      async beforePeers(opened) {
         await memory.load()
+        outdated = await holdIfBehindBackup(opened, memory)
+      },
+      async admit(data) {
         await beginSeeding(data)
         const [publishing] = await Promise.all([publishAsSeed(data), fence.guard(data.store)])
+        // A recovery that has replaced the member explains more, and so is reported first.
+        if (outdated !== undefined) throw outdated
         published = publishing.published
       },
       serve: (data) => serve(data, { memory, fence, progress, published }),
@@ -85,7 +92,6 @@ function serve(data: OpenedData, { memory, fence, progress, published }: Admitte
     })
   return {
     partitionSources: () => recoverySourcesOf(data),
-    onCaughtUp: async () => backups?.monitor?.warnIfForced(),
     async start(topics, caughtUp) {
       backups?.start(topics)
       await finishSeeding(data, topics)

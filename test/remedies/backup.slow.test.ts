@@ -97,6 +97,13 @@ async function bootCopy(cluster: SimulatedCluster) {
   await cluster.until(() => copy.member !== undefined)
 }
 
+/** Members notice an old disk only if they reach the backup when they start. */
+async function whileUnreachable(cluster: SimulatedCluster, start: () => Promise<unknown>) {
+  cluster.bucket.isUnreachable = () => true
+  await start()
+  cluster.bucket.isUnreachable = () => false
+}
+
 /** In each, the backup has the keys `lacked*`, and the cluster has `own`. */
 const situations = {
   async 'an old disk'() {
@@ -105,7 +112,7 @@ const situations = {
     await write(cluster, 'a', 'lacked', 'lacked2')
     cluster.kill('a')
     cluster.machine('a').disk.restore(dataDirectory, old)
-    await cluster.start('a')
+    await whileUnreachable(cluster, () => cluster.start('a'))
     await write(cluster, 'a', 'own')
     return cluster
   },
@@ -178,7 +185,7 @@ test('a member that does not write the backup points to the open choice, not to 
   for (const [at, name] of names.entries())
     cluster.machine(name).disk.restore(dataDirectory, old[at])
   for (const name of names) cluster.launch(name)
-  await cluster.converged()
+  await whileUnreachable(cluster, () => cluster.converged())
   await write(cluster, 'a', 'own')
   for (const name of names) {
     await cluster.stop(name)
@@ -200,6 +207,7 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
   copy.disk.restore('/data', old)
   const settings = [...clusterFlags('a', ['a']), ...flags]
   copy.start(settings)
+  await whileUnreachable(cluster, () => cluster.until(() => copy.member !== undefined))
   await cluster.advance(settleMs)
   await write(cluster, 'copy', 'test')
   const remedy = remedyIn(printed(cluster), 'separate-backup-of-copy')

@@ -65,6 +65,8 @@ export interface ArchiveWriterOptions {
   readonly isRecoveredBy?: (id: string) => boolean
   readonly ancestry?: () => Ancestry | undefined
   readonly memberName: string
+  /** Tells this member's runs from those of a copy of it. */
+  readonly place?: string
   /** Whether this process began with `--force-new-cluster`, and so leaves its timeline. */
   readonly isForked: boolean
   readonly intervalMs: number
@@ -375,7 +377,7 @@ export class ArchiveWriter {
 
   /** Begins a tenure, unless a rescuer has nothing to add or a writer is outrun. */
   async #attach(): Promise<void> {
-    const { log, clock, memberName: member, compress, runSegments } = this.#options
+    const { log, clock, memberName: member, place, compress, runSegments } = this.#options
     const isWriter = this.#role === 'writer'
     const lastChangeIndex = this.#lastChangeIndex
     if (!isWriter && (!this.isBehind || this.#rescuedIndex === lastChangeIndex)) return
@@ -406,7 +408,7 @@ export class ArchiveWriter {
     const manifest =
       last?.timeline === timeline && last.after.index === after.index
         ? last
-        : { timeline, writer: this.#id, clusterId, member, after, ...(parent && { parent }) }
+        : { timeline, writer: this.#id, clusterId, member, place, after, ...(parent && { parent }) }
     if (last !== undefined && last !== manifest && this.#failuresInRow > 0)
       await this.#abandon(last)
     this.#lastManifest = manifest

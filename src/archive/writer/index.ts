@@ -9,6 +9,7 @@ export {
 export { CurrentKeeper } from './current-keeper.js'
 export { restorableTimeline, rivalsOf } from './current-record.js'
 export { findOwnEnd, hasMovedOn, type MovingCluster } from './left-archive.js'
+export { findUndisputedEnd } from './own-end.js'
 export { findOwnBases } from './starting-point.js'
 export { TargetCalls } from './target-calls.js'
 export { writesBackup } from './writer-choice.js'

@@ -9,10 +9,10 @@ import {
 } from '../../archive/writer/index.js'
 import { startJob } from '../../base/async/jobs.js'
 import { backoffBoundMs } from '../../base/time/backoff.js'
-import { advertisedPeerUrls } from '../../member/configuration/index.js'
 import type { OpenedData } from '../../member/open/open-data.js'
 import type { AppliedLog } from '../../store/index.js'
 import { type BackupUrls, type EarlierUrl, nextUrls, readUrls, writeUrls } from './backup-urls.js'
+import { placeOf } from './place.js'
 import { revisionAtOf } from './revision-at.js'
 
 const clearIntervalMs = 10_000
@@ -109,8 +109,7 @@ export class AbandonedMarks {
   #urlsAfter(last: BackupUrls | undefined): BackupUrls {
     const { configuration, environment, store } = this.#data
     const holder = {
-      dataDirectory: configuration.dataDirectory ?? '',
-      hosts: advertisedPeerUrls(configuration).map(hostOf).sort(),
+      ...placeOf(configuration),
       forkId: decodeAncestry(store.recorded.ancestry)?.at(-1)?.id ?? '',
     }
     return nextUrls(last, { holder, url: this.#target.locate() }, environment.clock.dateMs())
@@ -181,9 +180,4 @@ export class AbandonedMarks {
     if (!this.#warned.has(key)) this.#data.environment.logger.warn(message, fields)
     this.#warned.add(key)
   }
-}
-
-/** A new port or scheme does not make a copy. */
-function hostOf(url: string): string {
-  return url.replace(/^\w+:\/\/|:\d+$/g, '')
 }

@@ -16,6 +16,7 @@ import { AbandonedMarks } from './abandoned-marks.js'
 import type { ArchiveMemory } from './archive-memory.js'
 import { KeyCheck } from './monitor/key-check.js'
 import { BackupMonitor, type Recoveries } from './monitor/monitor.js'
+import { placeIdOf, placeOf } from './place.js'
 import { ScheduledBackups } from './scheduled-backups.js'
 import { isSharedTarget } from './shared-target.js'
 import { checkStoredRecords } from './stored-records.js'
@@ -274,6 +275,7 @@ export class Backups {
       isRecoveredBy: (id) => store.cluster.isRecoveredBy(id),
       ancestry: () => decodeAncestry(store.recorded.ancestry),
       memberName: configuration.name,
+      place: placeIdOf(placeOf(configuration)),
       isForked: store.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: (signal) => this.#memberStatuses(signal),

@@ -50,9 +50,12 @@ export interface OpenExtras extends InquiryExtras, PeerExtras {
 /** The extras of one attempt to start. Their methods are called in this order. */
 export interface AttachedExtras extends Pick<MemberStoreOptions, 'appliedLogBytes'> {
   storeOpened(store: ReplicatedStore): ProcessStatusesOptions['progress']
+  /** No Raft message is exchanged before this resolves. */
+  beforePeers(opened: MemberStoreOptions & { readonly store: ReplicatedStore }): Promise<void>
   /**
    * Nothing is served before this resolves.
-   * @throws MetastoreError `member-removed` if a recovery has replaced the member
+   * @throws MetastoreError `member-removed` if a recovery has replaced the member, or
+   * `data-directory-unusable` if only its backup has its latest writes
    */
   admit(data: OpenedData): Promise<void>
   serve(data: OpenedData): ServingExtras
@@ -61,8 +64,6 @@ export interface AttachedExtras extends Pick<MemberStoreOptions, 'appliedLogByte
 export interface ServingExtras {
   /** Where partitions find their records after a recovery. */
   partitionSources(): RecoverySources
-  /** Called if the log is applied before clients can write. Never rejects. */
-  onCaughtUp(): Promise<void>
   /** Called once the member listens for clients. */
   start(topics: Topics, caughtUp: Promise<void>): Promise<void>
   /** Called once the clients are drained. Idempotent. */
@@ -137,6 +138,7 @@ export async function openData(
   cleanup.defer(async () => activity.close())
   const progress = attached.storeOpened(store)
   const statuses = new ProcessStatuses({ ...storeOptions, store, activity, progress })
+  await attached.beforePeers({ ...storeOptions, store })
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers, extras)

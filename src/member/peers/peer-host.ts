@@ -28,6 +28,7 @@ import {
 import type { PeerExtras } from './peer-extras.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
+import { VoteFloor } from './vote-floor.js'
 
 /** Group for process-level requests. The store's group uses the cluster ID. */
 export const processGroupId = 0n
@@ -44,6 +45,8 @@ export interface PeerHostOptions extends IdentifiedStartup {
 /** Manages peer listeners and outgoing peer connections. */
 export class PeerHost {
   readonly requests: PeerRequests
+  /** Applies to the store's group. */
+  readonly voteFloor = new VoteFloor()
   /** Receives the encoded offer of a member that a recovery has left behind. */
   onReport: ((offer: string) => Promise<void>) | undefined
   /** Called when a peer reports that this member has writes that the leader lacks. */
@@ -192,7 +195,8 @@ export class PeerHost {
   }
 
   transport(groupId: bigint): Transport {
-    return new GatedTransport(this.#network.transport(groupId), this.#identityGate)
+    const gated = new GatedTransport(this.#network.transport(groupId), this.#identityGate)
+    return groupId === this.#options.identity.clusterId ? this.voteFloor.guard(gated) : gated
   }
 
   /** A lost connection may not have been detected yet. */

@@ -71,7 +71,6 @@ export async function serveClients(
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilDone(caughtUp)
-  if (isReady) await extras.onCaughtUp()
   const isJoining = identity.initialMembers.every(({ id }) => id !== identity.memberId)
   const prepared = prepare?.(setupStoreOf(data), isJoining ? caughtUp : Promise.resolve())
   if (prepared) await reportIfSlow(data.environment, awaitedQuorum, prepared)

@@ -37,6 +37,7 @@ export class ServingGate {
   /** Set until the directory is known to have its data. */
   #unfilledDirectoryId: bigint | undefined
   #isSettingUp = false
+  #isBehind = false
 
   constructor(parts: ServingGateParts) {
     this.#parts = parts
@@ -59,6 +60,16 @@ export class ServingGate {
 
   /** Call once a linearizable read has succeeded. */
   markCaughtUp(): void {
+    this.#isBehind = false
+    this.#markFilled()
+  }
+
+  /** Keeps the gate shut, even with data, until {@link markCaughtUp}. */
+  awaitCatchUp(): void {
+    this.#isBehind = true
+  }
+
+  #markFilled(): void {
     this.#unfilledDirectoryId = undefined
     this.#notify()
   }
@@ -78,7 +89,7 @@ export class ServingGate {
   }
 
   get isOpen(): boolean {
-    return this.hasData && !this.#isSettingUp
+    return this.hasData && !this.#isSettingUp && !this.#isBehind
   }
 
   /**
@@ -131,7 +142,7 @@ export class ServingGate {
     // Early releases published no directory.
     if (record?.directoryId && record.directoryId !== this.#unfilledDirectoryId) return
     // Adding a member records it without a name.
-    if (record?.name || isInLog) this.markCaughtUp()
+    if (record?.name || isInLog) this.#markFilled()
   }
 
   #notify(): void {

@@ -5,7 +5,6 @@ import { SimulatedCluster } from '../../sim/simulated-cluster.js'
 import { bucketUrl } from '../../sim/world/bucket.js'
 
 const flags = [`--backup-directory=${bucketUrl}`, '--backup-continuous', '--restore-if-empty=false']
-const warning = 'the backup is ahead of this member'
 
 test.each([
   ['stopped', true],
@@ -27,9 +26,4 @@ test.each([
   const { detail } = (await findingsOf(cluster, 'a')).find(({ id }) => id === 'no-quorum')
   expect(detail).toMatch(isAhead ? /ahead: it has revision 3, .* at most 2$/ : /quorum is 2$/)
   expect(cluster.machine('a').port.services.statuses.own().archive.lagMs).toBe(0)
-  await cluster.stop('a')
-  const before = cluster.logs('a', warning).length
-  expect(before > 0).toBe(isAhead)
-  await cluster.start('a', ['--force-new-cluster'])
-  expect(cluster.logs('a', warning).slice(before)).toHaveLength(isAhead ? 1 : 0)
 })

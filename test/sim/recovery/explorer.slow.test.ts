@@ -16,6 +16,8 @@ const scenarios = new Set([
   '1 backup: wipe a, recover a any, wipe a, move a, start a, recover a local',
   '3 users: restrict, blackout, recover a local, move b',
   '3: partition b, blackout, old-disk a, heal, start ab, start c',
+  '1 backup: wait, blackout, old-disk a, start a',
+  '3 backup: wait, blackout, old-disk a, old-disk b, start ab',
   '3: partition b, kill a, wait, blackout, old-disk a, heal, start ab, start c',
   '3 backup: backup-down, blackout, start ac, blackout, old-disk a, backup-up, start ab, wait, wait, wait, blackout, recover c any',
   '3: blackout, start ac, blackout, start ac, blackout, start ac, blackout, old-disk a, start ab, wait, blackout, start abc',

@@ -94,6 +94,8 @@ export class Ledger {
   readonly lastServed = new Map<string, readonly string[]>()
   /** The writes that a voter had served before it returned on an older disk. */
   readonly retracted = new Set<string>()
+  /** What the backup held when the first voter returned on an older disk. */
+  #archived: { readonly keys: readonly string[]; readonly atMs: number } | undefined
   /** The members that the operator is adding, and that have yet to vote. */
   readonly newcomers = new Set<string>()
   /** When a prepared member was last running, and so may have begun a recovery. */
@@ -151,6 +153,30 @@ export class Ledger {
     const isUnrecorded = [a, b].some(({ recovery }) => recovery?.published === undefined)
     const overlaps = (x: Era, y: Era) => !!x.recovery && x.recovery.launchedMs < y.beganMs
     return isUnrecorded && overlaps(a, b) && overlaps(b, a)
+  }
+
+  /** Call before a member gets an older disk. */
+  async noteOldDisk(): Promise<void> {
+    const { backup, nowMs } = this.#site
+    const first = this.#archived
+    // A cluster that has continued without writes that the backup lacked may have forked it.
+    if (first && [...this.writes.values()].some(({ atMs }) => atMs > first.atMs))
+      this.#archived = { ...first, keys: [] }
+    if (first || !this.#site.has('backup')) return
+    await backup.audit()
+    this.#archived = { keys: backup.held, atMs: nowMs }
+  }
+
+  /** Whether an old disk can make a cluster lose this write, because no backup shows it to a starting member. */
+  mayRetract(key: string): boolean {
+    const site = this.#site
+    const { access, faultMs } = site.backup
+    if (this.retracted.size === 0) return false
+    if (!this.#archived?.keys.includes(key)) return true
+    const wasReadable = access !== 'unreachable' && site.changedMs <= this.#archived.atMs
+    const isUndisputed =
+      faultMs === -Infinity && this.copyMs === -Infinity && this.eras.length === 1
+    return !wasReadable || !isUndisputed
   }
 
   noteStops(): void {

@@ -56,15 +56,15 @@ function keepsWrites({ ledger, groups, report }: Evidence): void {
   }
 }
 
-/** Raft's own promise, which holds until a voter returns on an old disk. */
+/** Raft's own promise, which holds until a voter returns on an old disk. Then it holds for what the backup has. */
 function keepsAcknowledged({ site, ledger, groups, report }: Evidence): void {
-  if (ledger.retracted.size > 0) return
   for (const { era, keys, names } of groups) {
     const lost = [...ledger.writes].flatMap(([key, write]) =>
-      write.era === era && !keys.includes(key) ? key : [],
+      write.era === era && !keys.includes(key) && !ledger.mayRetract(key) ? key : [],
     )
     if (lost.length > 0) report('a cluster loses acknowledged writes', `${names} lack ${lost}`)
   }
+  if (ledger.retracted.size > 0) return
   // Either writes are lost after all, or a member has taken another cluster for its own.
   for (const name of site.names) {
     const { port } = site.machine(name)

@@ -45,8 +45,9 @@ export const steps: Record<string, Step> = {
         record: { ...record },
       })
   }),
-  'old-disk': step(2, ['one'], ({ site, oracle, images }, name) => {
+  'old-disk': step(2, ['one'], async ({ site, oracle, images }, name) => {
     if (!images.has(name)) return
+    await oracle.ledger.noteOldDisk()
     const { disk, record } = images.get(name)
     site.machine(name).kill()
     site.machine(name).disk = site.cluster.copyOf(disk)

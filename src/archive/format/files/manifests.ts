@@ -14,6 +14,8 @@ export interface RunManifest extends Origin {
   readonly clusterId: string
   /** The name of the member that wrote the run. */
   readonly member: string
+  /** A hash of where that member ran. Releases up to 0.10.0 neither store nor read it. */
+  readonly place?: string | undefined
   readonly after: Position
   /** A writer whose entry at `after` this writer found in its own log. */
   readonly parent?: string | undefined
@@ -38,6 +40,7 @@ const common = { timeline: v.string(), writer: v.string(), clusterId: v.string()
 const runSchema = v.object({
   ...common,
   member: v.string(),
+  place: v.optional(v.string()),
   after: positionSchema,
   parent: v.optional(v.string()),
 })

@@ -1,8 +1,6 @@
 import type { Target } from '../../../archive/target/index.js'
 import { type ContinuousBackup, CurrentKeeper } from '../../../archive/writer/index.js'
-import { abortable } from '../../../base/async/cancel-signal.js'
 import { backoffBoundMs } from '../../../base/time/backoff.js'
-import { withDeadline } from '../../../base/time/clock.js'
 import type { Problem } from '../../../domain/problems/kinds.js'
 import type { FoundArchive } from '../../../member/decide/facts.js'
 import type { OpenedData } from '../../../member/open/open-data.js'
@@ -34,8 +32,6 @@ const pauses = { healthyMs: 30 * 60_000, rivalMs: 10 * 60_000, leaderlessMs: 30_
 const retries = { firstMs: 2000, maxMs: 5 * 60_000 }
 /** An ordinary election must cost no requests to the target. */
 const electionGraceMs = 5000
-/** An unreachable target must not hold up a forced start. */
-const forceTimeoutMs = 5000
 
 /** What the monitor needs of recovery. */
 export interface Recoveries {
@@ -108,19 +104,6 @@ export class BackupMonitor {
     const { aheadRevision } = this.#view
     if (status.writing || aheadRevision === undefined) return status
     return { ...status, archivedRevision: aheadRevision, lagMs: 0 }
-  }
-
-  /** Call once the log is applied, and before clients can write. Never rejects. */
-  async warnIfForced(): Promise<void> {
-    const { data, target } = this.#options
-    // A recovery has compared the two already.
-    if (!data.store.wasForced || data.confirmSeed !== undefined) return
-    const { clock, logger, signal } = data.environment
-    await withDeadline({ clock, timeoutMs: forceTimeoutMs, signal }, async (deadline) => {
-      const found = await abortable(readArchive(data, target, this.#options.signal), deadline)
-      if ('error' in found.facts) throw found.facts.error
-      this.#warnIfAhead(found)
-    }).catch((error: unknown) => logger.warn('cannot tell whether the backup is ahead', { error }))
   }
 
   /** Reads what is due. Whatever needs the whole archive shares one read of it. */
@@ -277,22 +260,16 @@ export class BackupMonitor {
   }
 
   #noteAhead(found: FoundArchive): void {
-    if (!('error' in found.facts)) this.#update({ aheadRevision: this.#warnIfAhead(found) })
+    if (!('error' in found.facts)) this.#update({ aheadRevision: this.#revisionAhead(found) })
     this.#leaderlessDueMs = this.#nowMs + pauses.leaderlessMs
   }
 
   /** Returns the backup's revision if that is ahead of this member's. */
-  #warnIfAhead({ facts }: FoundArchive): number | undefined {
-    const { store, identity, environment } = this.#options.data
+  #revisionAhead({ facts }: FoundArchive): number | undefined {
+    const { store, identity } = this.#options.data
     const { revision } = store.recorded
     if (facts.kind !== 'restorable' || facts.clusterId !== identity.clusterId) return undefined
-    if (facts.revision <= revision) return undefined
-    environment.logger.warn('the backup is ahead of this member', {
-      revision,
-      archivedRevision: facts.revision,
-      hint: 'a cluster forced from this member lacks the later writes; "metastore recover" compares both sources',
-    })
-    return facts.revision
+    return facts.revision > revision ? facts.revision : undefined
   }
 
   async #rehearse(found: FoundArchive, standing: Standing, situation: string): Promise<void> {

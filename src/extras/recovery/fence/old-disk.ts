@@ -1,0 +1,140 @@
+// Keeps a member from continuing a history whose later writes are only in its backup. ../README.md has the argument.
+
+import { decodeAncestry, type Position } from '../../../archive/format/index.js'
+import type { Target } from '../../../archive/target/index.js'
+import { findUndisputedEnd } from '../../../archive/writer/index.js'
+import { pause } from '../../../base/time/clock.js'
+import { advise } from '../../../domain/remedies/advise.js'
+import { clusterWaitOf } from '../../../member/cluster-wait.js'
+import { startError } from '../../../member/errors.js'
+import type { MemberStoreOptions } from '../../../member/open/open-store.js'
+import { endsBefore } from '../../../member/peers/vote-floor.js'
+import { recoverCommand } from '../../../member/recover-command.js'
+import { logWait } from '../../../member/start-waits.js'
+import type { ReplicatedStore } from '../../../store/index.js'
+import type { ArchiveMemory } from '../../backup/archive-memory.js'
+import { readUrls } from '../../backup/backup-urls.js'
+import { placeIdOf, placeOf } from '../../backup/place.js'
+
+/** How long a start waits for the backup. */
+const readTimeoutMs = 3000
+const replayPollMs = 10
+/** A replay makes no progress on a full disk. */
+const replayStallMs = 2000
+/** A lagging follower has normally found its leader by then. */
+const reportAfterMs = 5000
+
+type Opened = MemberStoreOptions & { readonly store: ReplicatedStore }
+
+/**
+ * Compares a restarted member with its continuous backup. Call before it exchanges Raft messages.
+ * One that is behind serves nothing until it has a leader, and helps to elect none that is behind too.
+ * @returns the error with which a sole voter must exit, because nobody can bring it up to date
+ */
+export async function holdIfBehindBackup(
+  opened: Opened,
+  memory: ArchiveMemory,
+): Promise<Error | undefined> {
+  const { configuration, backupTarget: target, start, store } = opened
+  if (!configuration.backups?.continuous || target === undefined) return undefined
+  if (start.kind !== 'restart' || store.isForcedStart) return undefined
+  await replay(opened)
+  const end = await readEnd(opened, target)
+  const { revision, lastWriteMs, logEnd } = store.recorded
+  if (end === undefined || end.revision <= revision) return undefined
+  // A disk that was in use after those writes is no earlier copy of the disk that made them.
+  if (Math.max(memory.checkedMs, lastWriteMs) > end.timeMs) return undefined
+  const lack = `the backup has writes up to revision ${end.revision}, but this member's data ends at revision ${revision}`
+  const command = recoverCommand(configuration)
+  // Each start of a sole voter adds a term, so its log position proves nothing.
+  if (isSoleVoter(opened) && store.getRaftStatus().applied >= logEnd.index) {
+    const remedies = [
+      advise('restore-later-writes', { command }),
+      advise('give-up-later-writes', { command }),
+    ]
+    const problem = `${lack}, as on an old copy of its disk. No data was changed.`
+    return startError(configuration, 'data-directory-unusable', [problem, ...remedies].join('\n'))
+  }
+  if (!endsBefore(logEnd, end)) return undefined
+  const hint = `start the members that are down.\n${advise('recover-if-all-behind', { command })}`
+  holdUntilCaughtUp(opened, end, { missing: [lack], hint })
+  return undefined
+}
+
+function holdUntilCaughtUp(
+  { store, peers: { voteFloor }, environment: { clock, logger }, cleanup }: Opened,
+  end: Position,
+  details: { readonly missing: readonly string[]; readonly hint: string },
+): void {
+  voteFloor.committed = end
+  store.gate.awaitCatchUp()
+  const timer = clock.schedule(reportAfterMs, () => {
+    if (store.getRaftStatus().leaderId === 0n)
+      logWait(logger, 'waiting for a member that has the latest writes', details)
+  })
+  cleanup.defer(() => timer.cancel())
+  store.gate.whenOpen(() => {
+    voteFloor.committed = undefined
+    timer.cancel()
+  })
+}
+
+function isSoleVoter({ peers, identity }: Opened): boolean {
+  const voters = peers.recordedMembers.filter(({ isLearner }) => !isLearner)
+  return voters.length === 1 && voters[0]?.id === identity.memberId
+}
+
+/** Waits until the member has applied all that it can without its peers. */
+async function replay(opened: Opened): Promise<void> {
+  const { store, environment, fatalErrors } = opened
+  const { clock, signal } = environment
+  let last = { applied: -1, atMs: 0 }
+  for (; ; await pause(clock, replayPollMs, signal)) {
+    signal?.throwIfAborted()
+    fatalErrors.signal.throwIfAborted()
+    const { applied, commit } = store.getRaftStatus()
+    if (applied >= (isSoleVoter(opened) ? store.recorded.logEnd.index : commit)) return
+    if (applied > last.applied) last = { applied, atMs: clock.nowMs() }
+    else if (clock.nowMs() - last.atMs >= replayStallMs) return
+  }
+}
+
+/** Returns undefined if the backup fails or is slow, which its writer reports. */
+async function readEnd(opened: Opened, target: Target): Promise<Position | undefined> {
+  const reading = new AbortController()
+  let end: Position | undefined
+  const read = findEnd(opened, target, reading.signal).then(
+    (found) => {
+      end = found
+    },
+    (error: unknown) =>
+      opened.environment.logger.debug('cannot compare the data with the backup', { error }),
+  )
+  try {
+    await clusterWaitOf(opened, readTimeoutMs).untilDone(read)
+    return end
+  } finally {
+    reading.abort()
+  }
+}
+
+async function findEnd(
+  { configuration, environment, identity, peers, store }: Opened,
+  target: Target,
+  signal: AbortSignal,
+): Promise<Position | undefined> {
+  const { dataDirectory, name } = configuration
+  const last = dataDirectory && (await readUrls(environment.disk.fileSystem, dataDirectory))
+  const { bootstrap, directories, ancestry } = store.recorded
+  const first = bootstrap ? [[bootstrap.memberId, bootstrap.directoryId] as const] : []
+  const own = {
+    clusterId: identity.clusterId,
+    // After a crash, a young cluster's bootstrap record may not be known to be committed.
+    directories: [...first, ...directories, ...peers.directory.standing.admitted],
+    ancestry: decodeAncestry(ancestry) ?? [],
+    knowsAncestry: store.versionOf(identity.memberId) !== undefined,
+    memberName: name,
+    places: [placeOf(configuration), ...(last ? [last.holder] : [])].map(placeIdOf),
+  }
+  return findUndisputedEnd(target, own, signal)
+}
