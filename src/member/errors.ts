@@ -1,14 +1,14 @@
 // Why a member does not start, or stops, and what the operator can do.
 
-import { resolve, sep } from 'node:path'
+import { sep } from 'node:path'
 import { excerpt, shellWord } from '../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../base/errors/error-catalogue.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
 import { advise } from '../domain/remedies/advise.js'
+import { withOwnAccept } from './accept-hint.js'
 import type { DataExtent } from './admission/identity-gate.js'
 import type { MemberConfiguration } from './configuration/index.js'
-import type { Markers } from './data-directory/markers.js'
 import type { ClusterMember, MemberIdentity } from './data-directory/member-identity.js'
 import { recoverCommand } from './recover-command.js'
 
@@ -74,11 +74,11 @@ export function replacedError(flags: Flags, id: bigint, peerId?: bigint): Metast
   return startError(flags, 'data-lost', problem)
 }
 
-export function recordedLossError(flags: Flags, id: bigint, marker: string): MetastoreError {
+export function recordedLossError(flags: Flags, id: bigint): MetastoreError {
   const problem =
     `member ${toHexId(id)} has already been bootstrapped and has lost its data, as a peer reported earlier; ` +
     `${advise('replace-empty-member', { name: shellWord(flags.name) })}.\n` +
-    `${advise('create-empty-cluster', { marker: shellWord(marker) })}\n` +
+    `${withOwnAccept(flags, advise('create-empty-cluster'))}\n` +
     advise('recover-if-most-lost', { command: recoverCommand(flags) })
   return startError(flags, 'data-lost', problem)
 }
@@ -103,30 +103,21 @@ export function removedError(
   return new MetastoreError(code, message)
 }
 
-export function supersededError(
-  flags: Flags,
-  identity: MemberIdentity,
-  markers: Markers,
-): MetastoreError {
+export function supersededError(flags: Flags, identity: MemberIdentity): MetastoreError {
   if (flags.dataDirectory === undefined) return removedError(flags, identity)
   const problem = `a recovery has replaced member ${toHexId(identity.memberId)}, and other members have continued without it. Its data is kept`
-  const message = `${errorCatalogue['member-removed'].message}: ${problem}.\n${wayBack(flags, identity, markers)}\n${keepTheirs(flags)}\n${keepOwn(flags)}`
+  const message = `${errorCatalogue['member-removed'].message}: ${problem}.\n${wayBack(flags)}\n${keepTheirs(flags)}\n${keepOwn(flags)}`
   return new MetastoreError('member-removed', message)
 }
 
 /** For a member that has mistaken a rehearsal for a recovery. After a real one, it stops again once it meets the recovered members. */
-function wayBack(flags: Flags, { memberId, clusterId }: MemberIdentity, markers: Markers): string {
-  const paths = (['removed', 'superseded'] as const).map((kind) =>
-    shellWord(resolve(markers.pathOf(kind, memberId))),
-  )
-  const mark = `continuous/${toHexId(clusterId)}-recovered`
-  const clean = advise('clean-rehearsed-backup', { mark, claim: 'continuous/recovery' })
-  const reclaim = advise('reclaim-rehearsed-backup')
-  return advise('resume-after-rehearsal', {
-    markers: paths.join(' '),
-    inBackup: flags.backups?.continuous ? `, ${clean}` : '',
-    afterwards: flags.backups?.continuous ? ` ${reclaim}` : '',
+function wayBack(flags: Flags): string {
+  const hasArchive = flags.backups?.continuous !== undefined
+  const steps = advise('resume-after-rehearsal', {
+    inBackup: hasArchive ? ', and correct --backup-directory if it has changed' : '',
+    afterwards: hasArchive ? ` ${advise('reclaim-rehearsed-backup')}` : '',
   })
+  return withOwnAccept(flags, steps)
 }
 
 export function entriesLostError({ memberId, name }: MemberIdentity): MetastoreError {
@@ -190,16 +181,16 @@ export function mismatchError(
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
-export function recordedMismatchError(flags: Flags, marker: string): MetastoreError {
+export function recordedMismatchError(flags: Flags): MetastoreError {
   const problem =
     "its data and its peers' come from different bootstraps of the cluster, as an earlier start found.\n" +
-    `${chooseData(flags)}\n${advise('forget-mismatch', { marker: shellWord(marker) })}`
+    `${chooseData(flags)}\n${withOwnAccept(flags, advise('forget-mismatch'))}`
   return startError(flags, 'bootstrap-mismatch', problem)
 }
 
 /** Explains why the flag did not overcome an error. */
-export function withSpentForce(cause: MetastoreError, marker: string): MetastoreError {
-  const message = `${cause.message}\n${advise('renew-spent-force', { marker })}`
+export function withSpentForce(cause: MetastoreError, flags: Flags): MetastoreError {
+  const message = `${cause.message}\n${withOwnAccept(flags, advise('renew-spent-force'))}`
   return new MetastoreError(cause.code, message)
 }
 

@@ -7,6 +7,7 @@ import { dataDirectory, peerUrlOf, SimulatedCluster } from '../sim/simulated-clu
 import { bucketUrl } from '../sim/world/bucket.js'
 import { clusterFlags } from '../sim/world/machine.js'
 import { place, writeStoppedEtcd } from '../sim/world/stopped-etcd.js'
+import { acceptOn } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverInTurn } from './recover-steps.js'
 import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
@@ -49,7 +50,7 @@ describe('a leftover --force-new-cluster', () => {
     await expectRecovered(cluster, 'new')
   })
 
-  test.each(['start', 'delete'])('applies again as the warning says (%s)', async (step) => {
+  test.each(['start', 'accept'])('applies again as the warning says (%s)', async (step) => {
     const cluster = await recovered()
     await stopAll(cluster)
     await cluster.start('a', force)
@@ -57,17 +58,17 @@ describe('a leftover --force-new-cluster', () => {
     const remedy = remedyIn(fields.hint, 'force-again')
     await cluster.stop('a')
     if (step === 'start') await cluster.start('a').then(() => cluster.stop('a'))
-    else cluster.machine('a').disk.erase(remedy.values.marker)
+    else await acceptOn(cluster, 'a', remedy)
     await cluster.start('a', remedy.flag('--force-new-cluster'))
     await expectRecovered(cluster, 'old')
   })
 
-  test('does not force a member that has met a second cluster, until its record is deleted', async () => {
+  test('does not force a member that has met a second cluster, until that is accepted', async () => {
     const cluster = await SimulatedCluster.start({ flags: force })
     await put(cluster, 'a', 'key', 'value')
     await stopAll(cluster)
     for (const name of 'bc') cluster.wipeDisk(name)
-    for (const name of 'bc') cluster.launch(name)
+    for (const name of 'bc') cluster.launch(name, ['--confirm-first-start'])
     await cluster.converged()
     for (const value of 'xy') await put(cluster, 'b', 'key', value)
     cluster.launch('a')
@@ -75,7 +76,7 @@ describe('a leftover --force-new-cluster', () => {
     const error = await cluster.start('a').catch((error) => error)
     const remedy = remedyIn(error.message, 'renew-spent-force')
     await stopAll(cluster)
-    cluster.machine('a').disk.erase(remedy.values.marker)
+    await acceptOn(cluster, 'a', remedy)
     await cluster.start('a')
     await expectRecovered(cluster, 'value')
   })

@@ -40,6 +40,7 @@ export function findRemedy(printed: string, { commands, text }) {
     .replaceAll('`', '')
     .replace(/\.$/, '')
     .replaceAll(anyRecoverCommand, 'metastore recover «any»')
+    .replace(/(metastore accept \S+) --config-file FILE/g, '$1 «any»')
   const source = template
     .replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
     .replace(/\n */g, '\\n *')

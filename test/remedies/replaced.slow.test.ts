@@ -4,7 +4,7 @@ import { engineFlags, put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, reliableBucket, swapObjects } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
-import { acceptNotCurrent } from './accept-steps.js'
+import { acceptNotCurrent, acceptOn } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom } from './recover-steps.js'
 import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
@@ -407,11 +407,11 @@ describe('a drill does not stop production', () => {
     await cluster.stop('a')
     swapObjects(cluster.bucket, await drill(cluster))
     const message = await expectNoStart(cluster, 'a')
-    const { text, values } = remedyIn(message, 'resume-after-rehearsal')
+    const resume = remedyIn(message, 'resume-after-rehearsal')
+    const { text, values } = resume
+    expect(text).not.toContain('FILE')
     expect(message.indexOf(text)).toBeLessThan(message.indexOf('metastore recover'))
-    const { mark, claim } = remedyIn(values.inBackup, 'clean-rehearsed-backup').values
-    for (const key of [mark, claim]) expect(cluster.bucket.objects.delete(key)).toBe(true)
-    for (const path of values.markers.split(' ')) cluster.machine('a').disk.erase(path)
+    await acceptOn(cluster, 'a', resume)
     await cluster.start('a')
     await expectServing(cluster, 'a', 'old')
     const last = remedyIn(values.afterwards, 'reclaim-rehearsed-backup')

@@ -133,6 +133,7 @@ const memberLayers = [
   'etcd',
   'admission',
   'recover-command.ts',
+  'accept-hint.ts',
   'errors.ts',
   'client-ports.ts',
   'start-waits.ts',

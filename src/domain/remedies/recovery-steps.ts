@@ -3,6 +3,10 @@
 /** For texts that anyone may read, and for other members, whose paths are unknown. */
 export const anyRecoverCommand = 'metastore recover --config-file FILE'
 
+export function acceptCommand(problem: string): string {
+  return `metastore accept ${problem} --config-file FILE`
+}
+
 export const rejoinCommand = `${anyRecoverCommand} --from cluster`
 
 /** Lets `recover` choose the source. The other members keep running, so that it can ask them. */

@@ -1,6 +1,6 @@
 // Remedies for a member that does not start, or stops.
 
-import { anyRecoverCommand, rejoinCommand, rejoinSteps } from './recovery-steps.js'
+import { acceptCommand, anyRecoverCommand, rejoinCommand, rejoinSteps } from './recovery-steps.js'
 import { destructive, safe } from './remedy.js'
 
 export const startupRemedies = {
@@ -15,8 +15,9 @@ export const startupRemedies = {
     commands: ({ name }) => [`--replace ${name}`],
     text: ([replace]) => `start it with ${replace} to rejoin as a new member`,
   }),
-  'create-empty-cluster': destructive<'marker'>({
-    text: (_, { marker }) => `To create a new, empty cluster instead, delete ${marker}`,
+  'create-empty-cluster': destructive({
+    commands: () => [acceptCommand('data-lost')],
+    text: ([accept]) => `To create a new, empty cluster instead, run: ${accept}`,
   }),
   'create-without-members': destructive({
     commands: () => ['--confirm-first-start'],
@@ -80,37 +81,34 @@ export const startupRemedies = {
         '2. Start the member.',
       ].join('\n'),
   }),
-  'forget-mismatch': destructive<'marker'>({
-    text: (_, { marker }) =>
-      `If the others ran on the wrong volumes and have their own again, delete ${marker}`,
+  'forget-mismatch': destructive({
+    commands: () => [acceptCommand('bootstrap-mismatch')],
+    text: ([accept]) =>
+      `If the others ran on the wrong volumes and have their own again, run: ${accept}`,
   }),
-  'resume-after-rehearsal': destructive<'markers' | 'inBackup' | 'afterwards'>({
-    commands: ({ markers }) => [`rm ${markers}`],
-    text: ([remove], { inBackup, afterwards }) =>
+  'resume-after-rehearsal': destructive<'inBackup' | 'afterwards'>({
+    commands: () => [acceptCommand('recovery-ignored')],
+    text: ([accept], { inBackup, afterwards }) =>
       [
         'If nobody has recovered this cluster, and that was a rehearsal or a copy, continue without a loss:',
         `1. Stop the rehearsal${inBackup}.`,
-        `2. On this machine, run: ${remove}`,
+        `2. On this machine, run: ${accept}`,
         `3. Start the member.${afterwards}`,
       ].join('\n'),
   }),
-  'clean-rehearsed-backup': destructive<'mark' | 'claim'>({
-    text: (_, { mark, claim }) =>
-      `correct --backup-directory if it has changed, and delete any files ${mark} and ${claim} from the backup`,
-  }),
   'reclaim-rehearsed-backup': destructive({
-    commands: () => ['metastore accept backup-not-current --config-file FILE'],
+    commands: () => [acceptCommand('backup-not-current')],
     text: ([accept]) => `If the status then reports backup-not-current, run "${accept}".`,
   }),
-  'renew-spent-force': destructive<'marker'>({
-    commands: () => ['--force-new-cluster'],
-    text: ([force], { marker }) =>
-      `${force} has been used here, and applies again only after you delete ${marker}`,
+  'renew-spent-force': destructive({
+    commands: () => ['--force-new-cluster', acceptCommand('force-flag-ignored')],
+    text: ([force, accept]) =>
+      `${force} has been used here, and applies again only after: ${accept}`,
   }),
-  'force-again': destructive<'marker'>({
-    commands: () => ['--force-new-cluster'],
-    text: ([force], { marker }) =>
-      `remove the flag; to force a new cluster again, start once without the flag or delete ${marker}, and then start with ${force}`,
+  'force-again': destructive({
+    commands: () => ['--force-new-cluster', acceptCommand('force-flag-ignored')],
+    text: ([force, accept]) =>
+      `remove the flag; to force a new cluster again, start once without the flag or run "${accept}", and then start with ${force}`,
   }),
   'start-without-force': safe({
     text: () => 'start it without the flag, and start a member that has the data.',

@@ -3,7 +3,7 @@ import { advise } from '../../domain/remedies/advise.js'
 import { isAdmitted } from '../admission/identities.js'
 import { readIdentities } from '../admission/identities-file.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
-import { laterMemberId, type MarkerKind } from '../data-directory/markers.js'
+import { laterMemberId } from '../data-directory/markers.js'
 import { unfinishedRestore } from '../data-directory/survey.js'
 import {
   OutdatedStart,
@@ -72,10 +72,9 @@ export async function readDisk(
     case 'empty': {
       // The ID depends on the token but not on the list, so only a new token creates a new cluster.
       const { memberId } = identityFromFlags(configuration)
-      const [joiningId] = await markers.list('joining')
-      const joining = joiningId && markers.pathOf('joining', joiningId)
-      const marker = (await findMarker(startup, 'data-lost', memberId)) ?? joining
-      if (marker) return lost(recordedLossError(configuration, memberId, marker))
+      const isJoining = (await markers.list('joining')).length > 0
+      if (isJoining || (await markers.has('data-lost', memberId)))
+        return lost(recordedLossError(configuration, memberId))
       const laterIds = await markers.list('added-later')
       const names = configuration.initialCluster.map(({ name }) => name)
       const addedLater = names.filter((name) => laterIds.includes(laterMemberId(name)))
@@ -83,21 +82,22 @@ export async function readDisk(
     }
     case 'data': {
       const { identity } = state
-      const loss = await findMarker(startup, 'data-lost', identity.memberId)
-      if (loss !== undefined && !(await hasHeldData(startup)))
-        return lost(recordedLossError(configuration, identity.memberId, loss))
+      const isLost = await markers.has('data-lost', identity.memberId)
+      if (isLost && !(await hasHeldData(startup)))
+        return lost(recordedLossError(configuration, identity.memberId))
       if (failure) return { disk: { kind: 'damaged', identity, error: failure } }
-      const mismatch = await findMarker(startup, 'outvoted', identity.memberId)
-      const forced = await findMarker(startup, 'forced', identity.memberId)
-      const own = { identity, wasForced: forced !== undefined }
+      const isOutvoted = await markers.has('outvoted', identity.memberId)
+      const wasForced = await markers.has('forced', identity.memberId)
+      const own = { identity, wasForced }
       const isSuperseded = await markers.has('superseded', identity.memberId)
       const cause = (await markers.has('removed', identity.memberId))
         ? isSuperseded
-          ? supersededError(configuration, identity, markers)
+          ? supersededError(configuration, identity)
           : removedError(configuration, identity)
-        : mismatch && recordedMismatchError(configuration, mismatch)
+        : isOutvoted && recordedMismatchError(configuration)
       if (!cause) return { disk: { kind: 'data', ...own } }
-      const error = forced && configuration.forceNewCluster ? withSpentForce(cause, forced) : cause
+      const error =
+        wasForced && configuration.forceNewCluster ? withSpentForce(cause, configuration) : cause
       return { disk: { kind: 'second-cluster', ...own, error } }
     }
   }
@@ -112,12 +112,4 @@ async function hasHeldData({ configuration, environment }: Startup): Promise<boo
   const { fileSystem } = environment.disk
   const own = directory && (await readIdentities({ fileSystem, directory }))
   return own ? isAdmitted(own) || own.restoredRevision > 0 : configuration.forceNewCluster
-}
-
-async function findMarker(
-  { markers }: Startup,
-  kind: MarkerKind,
-  memberId: bigint,
-): Promise<string | undefined> {
-  return (await markers.has(kind, memberId)) ? markers.pathOf(kind, memberId) : undefined
 }

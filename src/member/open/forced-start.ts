@@ -5,6 +5,7 @@ import type { MetastoreError } from '../../base/errors/errors.js'
 import { problem } from '../../domain/problems/kinds.js'
 import { advise } from '../../domain/remedies/advise.js'
 import type { ReplicatedStore } from '../../store/index.js'
+import { withOwnAccept } from '../accept-hint.js'
 import { importRecordName } from '../data-directory/entries.js'
 import { removedError, startError } from '../errors.js'
 import { recoverCommand } from '../recover-command.js'
@@ -36,7 +37,7 @@ export async function concludeForce(
   await markers.write('forced', memberId)
   if (start.kind !== 'restart' || store.forceOutcome !== 'kept') return
   environment.logger.warn('ignoring --force-new-cluster, which the previous start had too', {
-    hint: advise('force-again', { marker: markers.pathOf('forced', memberId) }),
+    hint: withOwnAccept(configuration, advise('force-again')),
   })
   const ignored = `member ${configuration.name} ignores --force-new-cluster`
   problems.register(() => [problem('force-flag-ignored', ignored)])

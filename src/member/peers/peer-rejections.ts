@@ -33,8 +33,8 @@ export class PeerRejections {
 
   /** Applies after a forced start too, because the recovery came later. */
   onSuperseded(): void {
-    const { configuration, identity, markers } = this.#startup
-    this.#stop(supersededError(configuration, identity, markers), 'removed', 'superseded')
+    const { configuration, identity } = this.#startup
+    this.#stop(supersededError(configuration, identity), 'removed', 'superseded')
   }
 
   onReplaced(peerId: bigint): void {

@@ -54,7 +54,7 @@ async function force({ site, oracle, operator }: Stage, name: string): Promise<v
   }
   records.passOverBackup()
   records.forgetImages()
-  // The flag applies once, and its hint names this file.
+  // The flag applies once, until `accept force-flag-ignored` removes this file.
   for (const path of machine.disk.filesUnder(dataDirectory))
     if (path.includes('/forced-')) machine.disk.erase(path)
   disk.era = ledger.begin('force')

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { acceptOn } from '../../remedies/accept-steps.js'
 import { remedyIn } from '../../remedies/printed.js'
 import { dataDirectory, peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'
 import { durationMs, expectEqualData, put, read, replaced } from './requests.js'
@@ -209,7 +210,7 @@ test.each([
     for (const name of ['b', 'c']) cluster.launch(name)
     for (const name of ['b', 'c']) {
       const { message } = await cluster.exited(name)
-      cluster.machine(name).disk.erase(remedyIn(message, 'create-empty-cluster').values.marker)
+      await acceptOn(cluster, name, remedyIn(message, 'create-empty-cluster'))
     }
     for (const name of ['b', 'c']) cluster.launch(name, ['--confirm-first-start'])
     await cluster.converged()
