@@ -9,6 +9,7 @@ import {
 } from '../sim/archive/encrypted-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { clusterFlags } from '../sim/world/machine.js'
+import { deleteOldTimeline } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 
 const [oldId, newId] = (await parseBackupKeys(oldKey + newKey, 'keys')).ids
@@ -82,12 +83,12 @@ test("a key change waits until another cluster's timeline is removed", async () 
 
   other.kill()
   await cluster.advance(100)
-  const { objects } = cluster.bucket
   const { hint, timelines } = cluster.logs('a', postponed).at(-1).fields
-  remedyIn(String(hint), 'separate-shared-backup')
-  const timeline = String(timelines)
-  for (const name of objects.keys())
-    if (name.startsWith(`continuous/${timeline}-`)) objects.delete(name)
+  const command = remedyIn(String(hint), 'separate-shared-backup').command('snapshot')
+  expect(command).toBe('snapshot delete BACKUP_URL --timeline ID')
+  giveKeys('y', newKey, oldKey)
+  await cluster.advance(10_000)
+  await deleteOldTimeline(cluster, String(timelines), { keyFile })
   await cluster.until(() => cluster.logs('a', reencrypted).length > 0)
   expect([keysOf('a'), keysOf('z')]).toEqual([[newId], [oldId]])
 })
