@@ -72,6 +72,8 @@ test.for(['running', 'stopped'])(
     expect(await countMissing(cluster)).toBe(1)
     const remedy = remedyIn(await remediesOf(cluster, 'a'), 'accept-missing-backup')
     expect(remedy.command('accept')).toBe('accept backup-missing --config-file FILE')
+    const [{ fields }] = cluster.logs('a', 'the backup URL no longer leads to the same archive')
+    expect(fields.hint).toContain('metastore accept backup-missing --name a --data-dir ')
     const accept = () => acceptMissing(cluster.machine('a'))
     if (state === 'running') await accept()
     else await restart(cluster, accept)

@@ -9,6 +9,7 @@ import { type FileSystem, readWholeFile, replaceFile } from '../../base/disk/fil
 import { parseJson } from '../../base/encoding/parse-json.js'
 import { currentFormat } from '../../base/formats.js'
 import { hintFor, type Problem, problem } from '../../domain/problems/kinds.js'
+import { withOwnAccept } from '../../member/accept-hint.js'
 import { recordFileName } from '../../member/data-directory/entries.js'
 import type { Startup } from '../../member/startup.js'
 
@@ -183,7 +184,7 @@ export class ArchiveMemory {
     this.#startup.environment.logger.error('the backup URL no longer leads to the same archive', {
       location: this.#seen.url,
       snapshot: base.snapshot,
-      hint: hintFor('backup-missing'),
+      hint: withOwnAccept(this.#startup.configuration, hintFor('backup-missing')),
     })
   }
 
