@@ -3,6 +3,7 @@ import { put } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { place } from '../sim/world/stopped-etcd.js'
+import { acceptOn } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart, recoverFrom, recoverInTurn } from './recover-steps.js'
 import { erase, errorOf, expectOneCluster } from './startup-steps.js'
@@ -58,7 +59,7 @@ describe('a member that has recorded its loss', () => {
   test('creates an empty cluster with the others', async () => {
     const { cluster, message } = await recorded()
     for (const name of ['a', 'b']) cluster.wipeDisk(name)
-    erase(cluster, 'c', remedyIn(message, 'create-empty-cluster').values.marker)
+    await acceptOn(cluster, 'c', remedyIn(message, 'create-empty-cluster'))
     for (const name of names) cluster.launch(name)
     await expectOneCluster(cluster, undefined)
   })
@@ -246,7 +247,7 @@ describe.each([1, 2])('a member from another bootstrap, at start %d', (starts) =
         await cluster.stop(name)
         cluster.machine(name).disk = disks[at]
       }
-      erase(cluster, 'c', remedy.values.marker)
+      await acceptOn(cluster, 'c', remedy)
       for (const name of names) cluster.launch(name)
       await expectOneCluster(cluster, 'kept')
     })
