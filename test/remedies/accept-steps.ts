@@ -50,8 +50,8 @@ export function acceptOn(cluster: SimulatedCluster, name: string, remedy: Remedy
 
 /** Runs `snapshot delete`. */
 export function deleteOldTimeline(cluster: SimulatedCluster, id: string, options = {}) {
-  const running = cluster.machine('y').runCommand(async ({ openBackupTarget }) => {
-    const target = await openBackupTarget(bucketUrl, options)
+  const running = cluster.machine('y').runCommand(async ({ disk, openBackupTarget }) => {
+    const target = await openBackupTarget(bucketUrl, { files: disk.fileSystem, ...options })
     await deleteTimeline(target, await planDeletion(target, id))
   })
   return cluster.complete(running)
