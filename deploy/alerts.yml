@@ -277,6 +277,15 @@ groups:
         annotations:
           summary: Damaged topic replicas are being rebuilt
           description: Keep the other replicas running until it finishes, and check the disk.
+      - alert: MetastoreTopicsSingleCopy
+        expr: max by (job, namespace) (metastore_problem{problem="topics-single-copy"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: topics-single-copy
+        annotations:
+          summary: Topics from an earlier release lose records with one disk
+          description: For each, run `metastore topic alter TOPIC --replicas 3`, or with two voters `metastore topic alter TOPIC --replicas 2`. To keep a single copy, confirm it with `metastore topic alter TOPIC --replicas 1`.
       - alert: MetastoreBackupFailing
         expr: |-
           max by (job, namespace) (metastore_problem{problem="backup-failing"} == 1)

@@ -36,6 +36,8 @@ const storedFormats = {
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A key under `__metastore/lineages/`. Earlier releases ignore it, and its absence needs no migration. */
   partitionLineage: { name: 'partition lineage', introducedIn: { 1: '0.9.0' } },
+  /** In a topic's `config`. Earlier releases keep but ignore it. Its absence needs no migration: `status` asks. */
+  singleCopyMark: { name: 'single-copy mark', introducedIn: { 1: '0.11.0' } },
   /** A member row. It stays at 1 without early compaction. */
   bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
   /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */

@@ -49,7 +49,7 @@ export { readStatus, type StatusOptions, surveyMembers } from './operations/stat
 export type { RangeOptions, RangeResult, ReadOptions, ScanOptions } from './reads.js'
 export type { StandardSchema } from './schema.js'
 export { ConnectionSettings } from './settings/connection-settings.js'
-export { createWithReplicas, singleCopyWarning } from './topics/default-replicas.js'
+export { createWithReplicas } from './topics/default-replicas.js'
 export { PartitionReader, type RecordBatch } from './topics/partition-reader.js'
 export { pollPartitions } from './topics/poll-partitions.js'
 export { SharedReads } from './topics/shared-reads.js'

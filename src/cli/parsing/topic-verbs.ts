@@ -10,7 +10,10 @@ import { flag } from './flag.js'
 const topicName: Operand = ['<name>', 'Topic name', 'not-empty']
 const topicFlags = {
   partitions: flag('--partitions <number>', 'Total number of partitions (default for create: 1)'),
-  replicas: flag('--replicas <number>', 'Copies of each partition (default for create: 1)'),
+  replicas: flag(
+    '--replicas <number>',
+    'Copies of each partition (default for create: one per voter, up to 3)',
+  ),
   dryRun: flag('--dry-run', 'Validate the request without creating the topic'),
   partition: flag('--partition <number>', 'Partition index (default: 0)'),
   readPartition: flag('--partition <number>', 'Partition index (default: all partitions)'),

@@ -1,41 +1,34 @@
-import { hasCode } from '../../base/errors/errors.js'
-import type { CreateTopicResponse, MemberListResponse, Topic } from '../../wire/index.js'
+import { hasCode, messageOf } from '../../base/errors/errors.js'
+import { isMajority } from '../../base/majority.js'
+import { defaultReplicationFactor } from '../../domain/keys/topic-names.js'
+import type { CreateTopicResponse, MemberListResponse } from '../../wire/index.js'
 
 /**
- * Without a count, a new topic gets one replica and an existing topic keeps its own. A program that
- * creates its topic at startup therefore still starts after an operator has added replicas.
+ * Without a count, the member chooses. Members up to 0.10.0 reject that, so during a rolling upgrade
+ * the count is chosen here, and stays fixed.
  */
 export async function createWithReplicas(
   replicas: number | undefined,
   create: (replicationFactor: number) => Promise<CreateTopicResponse>,
-  describe: () => Promise<Topic | undefined>,
+  listMembers: () => Promise<MemberListResponse>,
 ): Promise<CreateTopicResponse> {
   try {
-    return await create(replicas ?? 1)
+    return await create(replicas ?? 0)
   } catch (error) {
-    if (replicas !== undefined || !hasCode(error, 'topic-exists')) throw error
-    const existing = await describe().catch(() => undefined)
-    if (existing === undefined) throw error
-    return create(existing.replicationFactor)
+    const needsCount =
+      hasCode(error, 'invalid-topic') && messageOf(error).includes('must be at least 1, got 0')
+    if (!needsCount) throw error
   }
-}
-
-/**
- * Explains the risk of a topic with one copy, and its remedy. Returns undefined if the cluster has
- * no other voter, or cannot say: advice must not fail a request that has succeeded.
- * @param topic the name of an existing topic, and so safe in a command
- * @param spell how the caller gives a count when it creates a topic
- */
-export async function singleCopyWarning(
-  topic: string,
-  listing: Promise<MemberListResponse>,
-  spell: (replicas: number) => string,
-): Promise<string | undefined> {
-  const members = (await listing.catch(() => undefined))?.members ?? []
-  const replicas = Math.min(3, members.filter(({ isLearner }) => !isLearner).length)
-  if (replicas < 2) return undefined
-  return (
-    `topic ${topic} has a single copy of its records, so losing one member can lose them: ` +
-    `run "metastore topic alter ${topic} --replicas ${replicas}", and pass ${spell(replicas)} wherever the topic is created`
-  )
+  const voters = (await listMembers()).members.filter(({ isLearner }) => !isLearner)
+  const wanted = Math.min(defaultReplicationFactor, voters.length)
+  try {
+    return await create(wanted)
+  } catch (error) {
+    if (hasCode(error, 'too-few-brokers') && isMajority(wanted - 1, wanted))
+      return create(wanted - 1)
+    // Unlike a description, the message needs no permission to read the topic.
+    const existing = /replication factor (\d+)/.exec(messageOf(error))?.[1]
+    if (!hasCode(error, 'topic-exists') || existing === undefined) throw error
+    return create(Number(existing))
+  }
 }

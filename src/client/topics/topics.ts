@@ -3,12 +3,11 @@ import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { type Broker, type Partition, type Topic, TopicConfig } from '../../wire/index.js'
 import type { ClientContext } from '../context.js'
-import { warn } from '../listeners.js'
 import { checkOptions } from '../values.js'
 import { checkInteger, checkName, maxPartitions } from './arguments.js'
 import { Consumer } from './consumer.js'
 import type { ConsumerOptions } from './consumer-options.js'
-import { createWithReplicas, singleCopyWarning } from './default-replicas.js'
+import { createWithReplicas } from './default-replicas.js'
 import { Producer, type ProducerOptions } from './producer.js'
 import { TopicCalls } from './topic-calls.js'
 
@@ -17,7 +16,7 @@ export interface TopicSummary {
   /** A topic that is re-created under the same name gets a new ID. */
   readonly id: number
   readonly partitionCount: number
-  /** Copies of each partition. */
+  /** Copies of each partition. A cluster with fewer voters holds one per voter. */
   readonly replicas: number
 }
 
@@ -58,7 +57,7 @@ export interface AlterTopicOptions extends TopicCallOptions {
 }
 
 export interface CreateTopicOptions extends AlterTopicOptions {
-  /** Copies of each partition. Use 3 in a cluster, where the default of 1 causes a warning. */
+  /** Copies of each partition. By default one per voter, up to 3, also as the cluster grows. */
   readonly replicas?: number | undefined
 }
 
@@ -87,16 +86,11 @@ export class Topics<Value, Input = Value> {
       checkOptions(options, ...alterOptions)
       checkChange(name, options)
       const { partitions = 1, replicas, signal } = options
-      const { topic } = await createWithReplicas(
+      await createWithReplicas(
         replicas,
         (replicationFactor) => this.#calls.create({ name, partitions, replicationFactor }, signal),
-        () => this.#calls.describe(name, signal),
+        () => this.#calls.members({}, signal),
       )
-      if (replicas === undefined && topic?.replicationFactor === 1) {
-        const members = this.#calls.members({}, signal)
-        const warning = await singleCopyWarning(name, members, (count) => `{ replicas: ${count} }`)
-        if (warning !== undefined) warn(warning)
-      }
       return this.#configure(name, options)
     })
   }

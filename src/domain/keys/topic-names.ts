@@ -4,6 +4,9 @@ import { reservedPrefix } from './reserved-prefix.js'
 /** Followed by a topic's name, it is the key whose permissions are those of the topic. */
 export const topicsFolder: string = `${reservedPrefix}topics/`
 
+/** Of a topic that is created without a count. A smaller cluster holds one replica per voter. */
+export const defaultReplicationFactor = 3
+
 const maxNameLength = 249
 
 /** Applies Kafka's naming rules. Returns undefined for a valid name. */

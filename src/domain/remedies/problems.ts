@@ -110,6 +110,15 @@ export const problemRemedies = {
     commands: () => ['metastore topic accept-loss TOPIC --partition NUMBER'],
     text: ([accept]) => `To continue one partition with what is reachable now, run: \`${accept}\``,
   }),
+  'choose-replica-count': safe({
+    commands: () => [
+      'metastore topic alter TOPIC --replicas 3',
+      'metastore topic alter TOPIC --replicas 2',
+      'metastore topic alter TOPIC --replicas 1',
+    ],
+    text: ([three, two, one]) =>
+      `For each, run \`${three}\`, or with two voters \`${two}\`. To keep a single copy, confirm it with \`${one}\`.`,
+  }),
   'choose-history': destructive<'timeline'>({
     commands: ({ timeline }) => [
       `metastore recover --config-file FILE --from backup --timeline ${timeline}`,

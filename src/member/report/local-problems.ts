@@ -71,6 +71,19 @@ export function partitionProblems({
   })
 }
 
+const maxNamedTopics = 100
+
+export function singleCopyProblems({
+  singleCopies = [],
+}: ReturnType<TopicCounts['findings']>): Problem[] {
+  const { length } = singleCopies
+  if (length === 0) return []
+  const maskedDetail = `${length === 1 ? '1 topic has' : `${length} topics have`} one replica`
+  const more = length > maxNamedTopics ? [`and ${length - maxNamedTopics} more`] : []
+  const names = [...singleCopies.slice(0, maxNamedTopics), ...more].join(', ')
+  return [namingProblem('topics-single-copy', `${maskedDetail}: ${names}`, { maskedDetail })]
+}
+
 export function heldProblems({
   partitions,
   awaited,

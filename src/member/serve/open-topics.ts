@@ -4,7 +4,7 @@ import { type RecoverySources, Topics } from '../../topics/controller/index.js'
 import type { PartitionGroups } from '../../topics/partitions/index.js'
 import { AlarmType } from '../../wire/index.js'
 import type { OpenedData } from '../open/open-data.js'
-import { heldProblems, partitionProblems } from '../report/local-problems.js'
+import { heldProblems, partitionProblems, singleCopyProblems } from '../report/local-problems.js'
 import { startsEmpty } from '../startup.js'
 
 /** Election timeouts without a heartbeat before a broker is considered offline. */
@@ -27,6 +27,7 @@ export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
       ? !lacksRestore()
       : !hadTopics && store.getRaftStatus().applied >= commit
   data.problems.register(() => partitionProblems(work.topics.findings()))
+  data.problems.register(() => singleCopyProblems(work.topics.findings()))
   data.problems.register(() => heldProblems(work.topics.waiting()))
   return new Topics({
     store,

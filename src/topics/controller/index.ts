@@ -33,7 +33,7 @@ export {
 } from './metadata/metadata-schema.js'
 export { readStandings, type Standing, type Standings, standingsIn } from './metadata/standings.js'
 export { substitute } from './placement/healer.js'
-export { checkTopic } from './placement/placement.js'
+export { checkTopic, isCompleteAssignment } from './placement/placement.js'
 export { epochsOfCopy, judgeCopy, showsRestore } from './recovery/choose-source.js'
 export type { RecoverySources, SavedCopies, SavedSpan, StoppedDisk } from './recovery/sources.js'
 export { readConfig } from './retention.js'

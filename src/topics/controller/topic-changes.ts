@@ -4,6 +4,7 @@ import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { pause } from '../../base/time/clock.js'
+import { defaultReplicationFactor } from '../../domain/keys/topic-names.js'
 import type { CallerOptions } from '../../store/index.js'
 import {
   type AlterTopicConfigRequest,
@@ -41,7 +42,13 @@ import {
   withMoves,
 } from './metadata/metadata-schema.js'
 import { put, remove, removeAll, txn } from './metadata/requests.js'
-import { checkTopic, placePartitions, type TopicSpec } from './placement/placement.js'
+import { availableBrokers, type BrokerDemand } from './placement/available-brokers.js'
+import {
+  checkTopic,
+  isCompleteAssignment,
+  placePartitions,
+  type TopicSpec,
+} from './placement/placement.js'
 import { ReplicaLimits } from './placement/replica-limits.js'
 import { readConfig } from './retention.js'
 import { within } from './within.js'
@@ -55,8 +62,6 @@ const moveTimeoutMs = 5_000
 const moveRetryMs = 50
 /** How long a deletion waits until the partitions have stopped everywhere. */
 const deleteTimeoutMs = 10_000
-/** How long new brokers may take to come online. */
-const onlineTimeoutMs = 5_000
 
 export interface TopicChangesParts
   extends Pick<BrokerContext, 'store' | 'clock' | 'counts' | 'capacity'> {
@@ -94,7 +99,8 @@ export class TopicChanges {
       await this.#untilLed(existing.stored, deadlineMs, options)
       return this.#describe(existing.stored, options)
     }
-    const planned = await this.#plan(request, options)
+    const isSingleCopyChosen = request.replicationFactor === 1
+    const planned = { ...(await this.#plan(demandOf(request), options)), isSingleCopyChosen }
     if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
     const stored = await this.#addMetadata(planned, options)
     // The topic was created concurrently, or a broker was unregistered or got other replicas.
@@ -143,7 +149,7 @@ export class TopicChanges {
       const message = `topic ${excerpt(name)} already has ${present} partitions: the partition count cannot be reduced`
       throw new MetastoreError('invalid-topic', message)
     }
-    const added = { ...spec, partitions: wanted - present, dryRun: false }
+    const added = { ...spec, partitions: wanted - present, mayStartShort: true, dryRun: false }
     const { partitions } = await this.#plan(added, options)
     const larger = { ...stored, partitions: [...stored.partitions, ...partitions] }
     const modRevision = await this.#limits.write(larger, stored, options)
@@ -190,8 +196,12 @@ export class TopicChanges {
     const { brokers, store } = this.#parts
     const stored = await this.#get(request.name, options)
     const known = await brokers.list(ListBrokersRequest.create({ linearizable: true }), options)
+    const voters = (await brokers.voters(options)).length
     const targets = new Map(
-      request.reassignments.map((each) => [each.partition, targetOf(stored, each, known.brokers)]),
+      request.reassignments.map((each) => [
+        each.partition,
+        targetOf(stored, each, known.brokers, voters),
+      ]),
     )
     const modRevision = await this.#limits.write(withMoves(stored, targets), stored, options)
     if (modRevision === undefined) return this.reassign(request, options)
@@ -216,17 +226,11 @@ export class TopicChanges {
   }
 
   /** @throws MetastoreError `too-few-brokers`, `too-many-replicas` */
-  async #plan(
-    spec: TopicSpec & { readonly dryRun: boolean },
-    options: CallerOptions,
-  ): Promise<TopicMetadata> {
+  async #plan(demand: TopicSpec & BrokerDemand, options: CallerOptions): Promise<TopicMetadata> {
     const { metadata } = this.#parts.broker
-    const { name, replicationFactor } = spec
-    const brokers = await this.#onlineBrokers(spec, options)
-    if (brokers.length < replicationFactor) {
-      const message = `replication factor ${replicationFactor} exceeds the number of online brokers (${brokers.length})`
-      throw new MetastoreError('too-few-brokers', message)
-    }
+    const { name, replicationFactor } = demand
+    const brokers = await availableBrokers(demand, this.#parts, options)
+    const spec = { ...demand, replicationFactor: Math.min(replicationFactor, brokers.length) }
     const candidateOf = (id: bigint) => {
       return { id, preferred: metadata.loadOf(id).preferred, room: this.#limits.roomOn(id) }
     }
@@ -238,38 +242,9 @@ export class TopicChanges {
       partitions = place()
     }
     if (partitions === undefined)
-      throw this.#limits.exceeded(name, spec.partitions * replicationFactor, brokers)
+      throw this.#limits.exceeded(name, spec.partitions * spec.replicationFactor, brokers)
     const empty = { id: 0, modRevision: 0, moves: new Map(), leaving: new Map(), config: new Map() }
     return { ...empty, name, replicationFactor, partitions }
-  }
-
-  /**
-   * Registers all voters if there are no brokers yet. Waits briefly for new brokers to come online.
-   */
-  async #onlineBrokers(
-    { replicationFactor, dryRun }: Pick<TopicSpec, 'replicationFactor'> & { dryRun: boolean },
-    options: CallerOptions,
-  ): Promise<bigint[]> {
-    const { broker, brokers, clock, store } = this.#parts
-    const { metadata } = broker
-    await metadata.until(() => true, options.signal)
-    let needed = replicationFactor
-    const isFirst = metadata.brokers.size === 0
-    if (isFirst) {
-      const voters = await brokers.voters(options)
-      if (dryRun) return voters
-      await brokers.registerAll(options)
-      needed = voters.length
-    }
-    // A removed member appears online until its lease expires.
-    const members = (await store.members()).map(({ id }) => id)
-    const online = () => members.filter((id) => metadata.brokers.has(id) && metadata.online.has(id))
-    if (isFirst || metadata.brokers.size >= needed) {
-      const areEnough = () => online().length >= needed
-      const wait = (signal: CancelSignal) => metadata.until(areEnough, signal)
-      await within(clock, onlineTimeoutMs, options.signal, wait)
-    }
-    return online()
   }
 
   /** Returns the stored metadata, or undefined if it changed concurrently. */
@@ -466,10 +441,17 @@ export async function admitCreation(
   request: CreateTopicRequest,
   options: CallerOptions,
 ): Promise<FoundTopic | undefined> {
-  checkTopic(request)
+  checkTopic(demandOf(request))
   const existing = await catalog.find({ name: request.name, topicId: 0 }, true, options)
   catalog.requireCurrent('write', request.name, options)
   return existing
+}
+
+/** A replication factor of 0 selects the default. */
+function demandOf(request: CreateTopicRequest): TopicSpec & BrokerDemand {
+  const { name, partitions, replicationFactor: given, dryRun } = request
+  const replicationFactor = given || defaultReplicationFactor
+  return { name, partitions, replicationFactor, mayStartShort: given === 0, dryRun }
 }
 
 /** @throws MetastoreError `topic-exists` */
@@ -477,7 +459,8 @@ function requireSame(
   { name, partitions, replicationFactor }: TopicMetadata,
   spec: TopicSpec,
 ): void {
-  if (partitions.length === spec.partitions && replicationFactor === spec.replicationFactor) return
+  const hasSameFactor = spec.replicationFactor === 0 || spec.replicationFactor === replicationFactor
+  if (partitions.length === spec.partitions && hasSameFactor) return
   const count = partitions.length === 1 ? '1 partition' : `${partitions.length} partitions`
   const message = `topic ${excerpt(name)} already exists with ${count} and replication factor ${replicationFactor}: give the same counts, or first change them with --partitions or --replicas of topic alter`
   throw new MetastoreError('topic-exists', message)
@@ -491,6 +474,7 @@ function targetOf(
   { name, partitions, replicationFactor }: TopicMetadata,
   { partition, replicas }: Reassignment,
   brokers: readonly Broker[],
+  voters: number,
 ): readonly bigint[] {
   const what = `partition ${partition} of topic ${excerpt(name)}`
   if (partitions[partition] === undefined) {
@@ -505,8 +489,8 @@ function targetOf(
     const message = `cannot move ${what} to ${excerpt(broker) || toHexId(brokerId)}: not a registered broker`
     throw new MetastoreError('invalid-topic', message)
   })
-  if (ids.length === replicationFactor && new Set(ids).size === ids.length) return ids
-  const message = `${what} needs exactly ${replicationFactor} distinct brokers, one per replica`
+  if (isCompleteAssignment(ids, replicationFactor, voters)) return ids
+  const message = `${what} needs exactly ${Math.min(replicationFactor, voters)} distinct brokers, one per replica`
   throw new MetastoreError('invalid-topic', message)
 }
 

@@ -29,8 +29,7 @@ export function Topics() {
       </header>
       {topics.length === 0 && (
         <p class="hint">
-          No topics yet. Create one with <code>metastore topic create orders --replicas 3</code>, or
-          with <code>--replicas 1</code> on a single member.
+          No topics yet. Create one with <code>metastore topic create orders</code>.
         </p>
       )}
       {topics.length > 0 && (
@@ -54,7 +53,7 @@ function TopicRow({ topic }: { readonly topic: Topic }) {
           <Icon name="right" />
           <strong>{name}</strong>
           <span class="quiet">
-            {`${formatCounted(partitions, 'partition')}, ${formatCounted(replicas, 'replica')} each`}
+            {`${formatCounted(partitions, 'partition')}, ${replicas > 1 ? 'up to ' : ''}${formatCounted(replicas, 'replica')} each`}
           </span>
           {replicas === 1 && (
             <span

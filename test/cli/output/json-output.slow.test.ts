@@ -61,7 +61,7 @@ test('snapshots, mirror and version', async () => {
 
 test('topics', async () => {
   const broker = { id: '<id>', name: 'a' }
-  const summary = { name: 't', id: 1, partitionCount: 1, replicationFactor: 1 }
+  const summary = { name: 't', id: 1, partitionCount: 1, replicationFactor: 3 }
   const health = { offline: false, underReplicated: false, impaired: [], movingTo: [] }
   const partitions = [
     { partition: 0, leader: '<id>', replicas: [{ ...broker, online: true }], ...health },

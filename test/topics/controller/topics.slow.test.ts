@@ -46,7 +46,7 @@ test('rejects invalid topics before writing anything', async () => {
     a.failure(a.create(name, partitions, replicas))
   expect(await rejected('x', 0, 1)).toContain('must be between 1 and 10000, got 0')
   expect(await rejected('x', -3, 1)).toContain('got -3')
-  expect(await rejected('x', 1, 0)).toContain('replication factor must be at least 1, got 0')
+  expect(await rejected('x', 1, -1)).toContain('replication factor must be at least 1, got -1')
   expect(await rejected('x', 1, 4)).toMatch(
     /^FAILED_PRECONDITION: replication factor 4 exceeds .* online brokers \(3\)$/,
   )

@@ -5,7 +5,7 @@ import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { nextTurn } from '../../../base/time/timers.js'
-import { createWithReplicas, type RemoteStore, singleCopyWarning } from '../../../client/index.js'
+import { createWithReplicas, type RemoteStore } from '../../../client/index.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { ClusterService, TopicsService } from '../../../wire/generated/services.js'
 import {
@@ -78,7 +78,8 @@ class TopicCommand {
       case 'topic list':
         return this.#list()
       case 'topic describe':
-        return this.#describe()
+        await this.#printCurrent()
+        return
       case 'topic delete':
         return this.#delete(command)
       case 'topic append':
@@ -103,7 +104,7 @@ class TopicCommand {
   }
 
   async #create({ flags }: Subcommand<'topic create'>): Promise<void> {
-    const replicas = this.#number(flags, 'replicas')
+    const replicas = checkReplicas(this.#number(flags, 'replicas'))
     const request = {
       name: this.#name,
       partitions: this.#number(flags, 'partitions') ?? 1,
@@ -114,18 +115,11 @@ class TopicCommand {
         replicas,
         (replicationFactor) =>
           this.#retried(TopicsService.createTopic, { ...request, replicationFactor }),
-        () => this.#current(),
+        () => this.#retried(ClusterService.memberList, {}),
       ),
     )
     if (topic !== undefined) this.#printTopic(topic)
     for (const warning of warnings) printProblem(this.#process.stderr, warning)
-    if (replicas === undefined && topic?.replicationFactor === 1) await this.#warnOfSingleCopy()
-  }
-
-  async #warnOfSingleCopy(): Promise<void> {
-    const members = this.#retried(ClusterService.memberList, {})
-    const warning = await singleCopyWarning(this.#name, members, (count) => `--replicas ${count}`)
-    if (warning !== undefined) printProblem(this.#process.stderr, `warning: ${warning}`)
   }
 
   async #list(): Promise<void> {
@@ -140,18 +134,9 @@ class TopicCommand {
     }
   }
 
-  async #describe(): Promise<void> {
-    const topic = await this.#printCurrent()
-    if (topic?.replicationFactor === 1) await this.#warnOfSingleCopy()
-  }
-
-  async #current(): Promise<Topic | undefined> {
-    const request = { name: this.#name, linearizable: true }
-    return (await this.#retried(TopicsService.describeTopic, request)).topic
-  }
-
   async #printCurrent(): Promise<Topic | undefined> {
-    const topic = await this.#current()
+    const request = { name: this.#name, linearizable: true }
+    const { topic } = await this.#retried(TopicsService.describeTopic, request)
     if (topic !== undefined) this.#printTopic(topic)
     return topic
   }
@@ -175,7 +160,8 @@ class TopicCommand {
     const name = this.#name
     const partitions = this.#number(flags, 'partitions') ?? 0
     // A variable that is set for `topic create` must not remove replicas.
-    const replicas = flags.replicas === undefined ? undefined : this.#number(flags, 'replicas')
+    const replicas =
+      flags.replicas === undefined ? undefined : checkReplicas(this.#number(flags, 'replicas'))
     if (partitions === 0 && replicas === undefined && settings.length === 0) {
       throw configurationError(
         'topic alter: requires --partitions or a setting such as retention.ms=1000, or --replicas',
@@ -206,11 +192,6 @@ class TopicCommand {
   }
 
   async #alterReplicas(replicationFactor: number, dryRun: boolean): Promise<void> {
-    if (replicationFactor < 1 || replicationFactor > maxInt32) {
-      throw configurationError(
-        `--replicas: must be between 1 and the number of members, not ${replicationFactor}`,
-      )
-    }
     await this.#retried(TopicsService.alterReplicas, {
       name: this.#name,
       replicationFactor,
@@ -448,6 +429,11 @@ async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]
     }
     yield batch
   }
+}
+
+function checkReplicas(count: number | undefined): number | undefined {
+  if (count === undefined || (count >= 1 && count <= maxInt32)) return count
+  throw configurationError(`--replicas: must be between 1 and the number of members, not ${count}`)
 }
 
 function summaryOf({ name, topicId, partitionCount, replicationFactor }: Topic): string {

@@ -1,8 +1,8 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
-import { checkTopic, readConfig } from '../../../topics/controller/index.js'
-import { TopicsService } from '../../../wire/generated/services.js'
+import { checkTopic, isCompleteAssignment, readConfig } from '../../../topics/controller/index.js'
+import { ClusterService, TopicsService } from '../../../wire/generated/services.js'
 import type { Partition, Topic, TopicConfig } from '../../../wire/index.js'
 import type { Preview } from '../../output/dry-run.js'
 import { counted } from '../../output/printing.js'
@@ -63,10 +63,11 @@ export class TopicPreview {
     const unknown = brokers.find((name) => !known.brokers.some((each) => each.name === name))
     if (unknown !== undefined) throw this.#invalid(`unknown broker ${quote(unknown)}`)
     const { replicationFactor } = this.#topic
-    const fits = brokers.length === replicationFactor && new Set(brokers).size === brokers.length
-    if (brokers.length > 0 && !fits) {
+    const { members } = await this.#call(ClusterService.memberList, {})
+    const voters = members.filter(({ isLearner }) => !isLearner).length
+    if (brokers.length > 0 && !isCompleteAssignment(brokers, replicationFactor, voters)) {
       throw this.#invalid(
-        `a partition needs exactly ${counted(replicationFactor, 'distinct broker')}`,
+        `a partition needs exactly ${counted(Math.min(replicationFactor, voters), 'distinct broker')}`,
       )
     }
     const verb =

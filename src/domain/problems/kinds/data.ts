@@ -79,4 +79,11 @@ export const dataKinds = {
     title: 'Damaged topic replicas are being rebuilt',
     remedy: 'Keep the other replicas running until it finishes, and check the disk.',
   },
+  'topics-single-copy': {
+    severity: 'warning',
+    scope: 'cluster',
+    names: 'topics',
+    title: 'Topics from an earlier release lose records with one disk',
+    remedy: advise('choose-replica-count'),
+  },
 } as const satisfies Record<string, ProblemKind>

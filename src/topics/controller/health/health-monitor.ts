@@ -10,7 +10,12 @@ import {
 } from '../../../wire/index.js'
 import type { BrokerContext, BrokerPeers } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
-import { groupIdOf, hostsOf, type TopicMetadata } from '../metadata/metadata-schema.js'
+import {
+  groupIdOf,
+  hasUnconfirmedSingleCopy,
+  hostsOf,
+  type TopicMetadata,
+} from '../metadata/metadata-schema.js'
 import type { QuorumlessPartitions } from '../placement/quorumless-partitions.js'
 import { within } from '../within.js'
 import { logConditions } from './condition-log.js'
@@ -294,10 +299,12 @@ export class HealthMonitor {
           shortest = { replicas: replicas.length, wanted }
       }
     }
+    const unconfirmed = [...metadata.topics.values()].filter(hasUnconfirmedSingleCopy)
+    const singleCopies = voters > 1 ? unconfirmed.map(({ name }) => name).sort() : []
     return {
       totals,
       examples: [...examples.values()].find(({ length }) => length > 0) ?? [],
-      findings: { totals: reported, shortest },
+      findings: { totals: reported, shortest, singleCopies },
     }
   }
 }

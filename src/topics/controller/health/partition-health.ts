@@ -36,6 +36,8 @@ export interface PartitionFindings {
   readonly totals: PartitionTotals
   /** Of the partitions that were assigned too few replicas, the one with the fewest. */
   readonly shortest?: { readonly replicas: number; readonly wanted: number } | undefined
+  /** The topics with one replica that nobody has asked for, if the cluster has a place for more. */
+  readonly singleCopies?: readonly string[]
 }
 
 export function assess(

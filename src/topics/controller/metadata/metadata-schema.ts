@@ -90,6 +90,8 @@ export interface TopicMetadata {
   readonly id: number
   readonly modRevision: number
   readonly replicationFactor: number
+  /** Whether a replication factor of 1 was asked for. Up to 0.10.0, it was also the default. */
+  readonly isSingleCopyChosen?: boolean
   /** The brokers of each partition, preferred leader first. */
   readonly partitions: readonly (readonly bigint[])[]
   /** The brokers that a partition is moving to, by partition. */
@@ -100,6 +102,10 @@ export interface TopicMetadata {
   readonly leaving: ReadonlyMap<number, readonly bigint[]>
   /** Non-default settings. */
   readonly config: ReadonlyMap<string, number>
+}
+
+export function hasUnconfirmedSingleCopy(topic: TopicMetadata): boolean {
+  return topic.replicationFactor === 1 && !topic.isSingleCopyChosen
 }
 
 /** Returns the brokers that host a partition, including those involved in a move. */
@@ -165,6 +171,10 @@ interface StoredTopic {
   readonly partitions: readonly (readonly string[])[]
   readonly moves?: Readonly<Record<string, readonly string[]>>
   readonly leaving?: Readonly<Record<string, readonly string[]>>
+  /**
+   * The settings, and `singleCopy`, whose value is its format. It is here because earlier releases
+   * keep unknown settings when they rewrite a topic, and drop unknown fields.
+   */
   readonly config?: Readonly<Record<string, number>>
 }
 
@@ -196,6 +206,7 @@ export function decodeLimit({ value }: KeyValue): BrokerLimit {
 
 export function encodeTopic({
   replicationFactor,
+  isSingleCopyChosen,
   partitions,
   moves,
   leaving,
@@ -204,12 +215,14 @@ export function encodeTopic({
   const hex = (replicas: readonly bigint[]): string[] => replicas.map(toHexId)
   const byPartition = (brokers: TopicMetadata['moves']) =>
     Object.fromEntries([...brokers].map(([partition, ids]) => [partition, hex(ids)]))
+  const settings = new Map(config)
+  if (isSingleCopyChosen) settings.set('singleCopy', currentFormat('singleCopyMark'))
   const stored: StoredTopic = {
     replicationFactor,
     partitions: partitions.map(hex),
     ...(moves.size > 0 && { moves: byPartition(moves) }),
     ...(leaving.size > 0 && { leaving: byPartition(leaving) }),
-    ...(config.size > 0 && { config: Object.fromEntries(config) }),
+    ...(settings.size > 0 && { config: Object.fromEntries(settings) }),
   }
   return encode(stored)
 }
@@ -217,6 +230,7 @@ export function encodeTopic({
 export function decodeTopic({ key, value, createRevision, modRevision }: KeyValue): TopicMetadata {
   const stored = JSON.parse(value.toString()) as StoredTopic
   const { replicationFactor, partitions, moves = {}, leaving = {}, config = {} } = stored
+  const { singleCopy, ...settings } = config
   const ids = (replicas: readonly string[]): bigint[] => replicas.map((id) => BigInt(`0x${id}`))
   const byPartition = (brokers: typeof moves) =>
     new Map(Object.entries(brokers).map(([partition, hex]) => [Number(partition), ids(hex)]))
@@ -225,10 +239,11 @@ export function decodeTopic({ key, value, createRevision, modRevision }: KeyValu
     id: createRevision,
     modRevision,
     replicationFactor,
+    isSingleCopyChosen: singleCopy !== undefined,
     partitions: partitions.map(ids),
     moves: byPartition(moves),
     leaving: byPartition(leaving),
-    config: new Map(Object.entries(config)),
+    config: new Map(Object.entries(settings)),
   }
 }
 

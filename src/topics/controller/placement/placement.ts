@@ -23,6 +23,17 @@ export function checkTopic({ name, partitions, replicationFactor }: TopicSpec): 
   }
 }
 
+/** Whether these are distinct brokers, one per replica that a cluster of `voters` has a place for. */
+export function isCompleteAssignment(
+  brokers: readonly unknown[],
+  replicationFactor: number,
+  voters: number,
+): boolean {
+  const { length } = brokers
+  const fits = length >= Math.min(replicationFactor, voters) && length <= replicationFactor
+  return fits && new Set(brokers).size === length
+}
+
 /** A broker that may get replicas. */
 export interface Candidate {
   readonly id: bigint

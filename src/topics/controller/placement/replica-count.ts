@@ -1,6 +1,6 @@
 import type { CallerOptions } from '../../../store/index.js'
 import { type AlterReplicasRequest, AlterReplicasResponse } from '../../../wire/index.js'
-import { withMoves } from '../metadata/metadata-schema.js'
+import { hasUnconfirmedSingleCopy, withMoves } from '../metadata/metadata-schema.js'
 import type { TopicChangesParts } from '../topic-changes.js'
 import { addBrokers } from './healer.js'
 import { checkTopic } from './placement.js'
@@ -40,7 +40,7 @@ export async function alterReplicas(
 
   const limits = new ReplicaLimits({ ...parts, metadata })
   const room = new Map(running.map((id) => [id, limits.roomOn(id)]))
-  const altered = { ...stored, replicationFactor }
+  const altered = { ...stored, replicationFactor, isSingleCopyChosen: replicationFactor === 1 }
   const targets = planReplicaCount(
     altered,
     room,
@@ -51,7 +51,11 @@ export async function alterReplicas(
   if (missing > 0) throw limits.exceeded(name, missing, running)
 
   const moving = withMoves(altered, targets)
-  if (!dryRun && (targets.size > 0 || replicationFactor !== stored.replicationFactor)) {
+  const isChanged =
+    targets.size > 0 ||
+    replicationFactor !== stored.replicationFactor ||
+    hasUnconfirmedSingleCopy(stored)
+  if (!dryRun && isChanged) {
     const added = [...new Set(placed)].filter((id) => !registered.includes(id))
     await addBrokers({ ...parts, metadata }, added, options)
     const revision = await limits.write(moving, stored, options)

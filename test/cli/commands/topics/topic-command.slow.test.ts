@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
 import { connect } from '../../../../src/client/index.js'
 import { MetastoreCluster } from '../../../../src/embed/testing/metastore-cluster.js'
@@ -38,7 +38,7 @@ test('describes and deletes a topic while a broker is down', async () => {
   )
 })
 
-test('warns a restricted user of a single copy, and the remedy adds copies', async () => {
+test('a restricted user gets three copies by default, and can add copies later', async () => {
   const keys = ['__metastore/topics/']
   const users = { root: { password: 'secret' }, ann: { password: 'hers', roles: ['writer'] } }
   const auth = { bcryptCost: 4, users, roles: { writer: { read: keys, write: keys } } }
@@ -47,30 +47,26 @@ test('warns a restricted user of a single copy, and the remedy adds copies', asy
   const run = (words: string, variables = {}) =>
     topic(endpoints, `${words} --user ann:hers`, variables)
   expect(await run('create scratch --replicas 1')).toMatchObject({ code: 0, problems: '' })
-  const { problems } = await run('create orders')
-  const remedy = /single copy.*"metastore topic (.*)"/.exec(problems)?.[1] ?? ''
+  expect((await run('create none --replicas 0')).problems).toContain('must be between 1 and')
+  await run('create orders --replicas 1')
+  const remedy = 'alter orders --replicas 3'
   expect((await run(`${remedy} --dry-run`)).out).toContain('replicas from 1 to 3')
-  expect((await run('describe orders')).problems).toBe(problems)
   expect((await run(remedy)).code).toBe(0)
   await expect
     .poll(() => run('reassignments orders'), { timeout: 10_000 })
     .toMatchObject({ out: 'no reassignments in progress\n' })
   await run('alter orders retention.ms=-1', { ETCDCTL_REPLICAS: '1' })
   expect(await run('create orders --replicas 3')).toMatchObject({ code: 0, problems: '' })
-  expect((await run('describe orders')).problems).toBe('')
   expect(await run('create orders')).toMatchObject({ code: 0, problems: '' })
   for (const other of ['--replicas 1', '--partitions 2']) {
     expect((await run(`create orders ${other}`)).problems).toContain('already exists')
   }
 
-  using warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
   await using client = connect(endpoints, { user: 'ann', password: 'hers' })
   await client.topics.create('scratch', { replicas: 1 })
   expect(await client.topics.create('orders')).toMatchObject({ replicas: 3 })
-  await client.topics.create('visits')
-  expect(warnings.mock.calls).toEqual([
-    [expect.stringMatching(/visits .*replicas: 3 .*created$/), 'MetastoreWarning'],
-  ])
+  expect((await client.topics.create('jobs')).partitions[0].replicas).toHaveLength(3)
+  await client.topics.create('visits', { replicas: 1 })
   await client.topics.alter('visits', { replicas: 3 })
   const first = async () => (await client.topics.describe('visits')).partitions[0]
   await expect.poll(first, { timeout: 10_000 }).not.toHaveProperty('movingTo')

@@ -30,7 +30,7 @@ async function topic(endpoints: readonly string[], words: string, input = '') {
 test('creates, appends to, reads and deletes a topic', async () => {
   await using server = await createMetastore({ name: 'a' })
   const run = (words: string, input?: string) => topic(server.endpoints, words, input)
-  const summary = /^orders: 2 partitions, replication factor 1, id \d+\n/
+  const summary = /^orders: 2 partitions, replication factor 3, id \d+\n/
   const [code, created] = await run('create orders --partitions 2')
   expect([code, created]).toEqual([0, expect.stringMatching(summary)])
   expect(created).toContain('  partition 1: leader a, replicas on a\n')
@@ -104,7 +104,7 @@ test('--follow fails if a restore has replaced the records that it printed', asy
 
 test('a dry run creates nothing', async () => {
   await using server = await createMetastore({ name: 'a' })
-  const planned = expect.stringContaining('orders: 1 partition, replication factor 1, not created')
+  const planned = expect.stringContaining('orders: 1 partition, replication factor 3, not created')
   expect(await topic(server.endpoints, 'create orders --dry-run')).toEqual([0, planned])
   expect(await topic(server.endpoints, 'list')).toEqual([0, ''])
 })
