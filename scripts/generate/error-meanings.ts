@@ -107,7 +107,7 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'server-stopped': 'The server is shutting down or has been closed.',
   'session-expired': 'The lease or key of a lock waiter was removed before it acquired the lock.',
   'too-few-brokers':
-    'The replication factor exceeds the number of online brokers, or a partition has too few working replicas to change it.',
+    'Too few brokers are online for the replication factor, or a partition has too few working replicas to change it.',
   'too-few-started-members':
     'The membership change would leave too few started members for a quorum.',
   'too-many-replicas':

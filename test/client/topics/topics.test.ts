@@ -13,7 +13,7 @@ describe.each(ways)('topics (%s)', (way) => {
     await using served = await ServedClient.create(way, { name: 'a' })
     const { topics } = served.client.namespace('app/').json<number>()
     const created = await topics.create('t', { retentionMs: 60_000 })
-    const summary = { name: 't', id: created.id, partitionCount: 1, replicas: 1 }
+    const summary = { name: 't', id: created.id, partitionCount: 1, replicas: 3 }
     expect(created).toMatchObject({ ...summary, retentionMs: 60_000, retentionBytes: -1 })
     expect(created.partitions).toMatchObject([{ partition: 0, leader: 'a', replicas: ['a'] }])
     expect(await topics.list()).toEqual([summary])
