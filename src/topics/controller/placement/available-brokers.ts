@@ -1,13 +1,18 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { isMajority } from '../../../base/majority.js'
 import type { CallerOptions } from '../../../store/index.js'
-import type { TopicChangesParts } from '../topic-changes.js'
+import type { BrokerContext } from '../context.js'
+import type { LocalBroker } from '../local-broker.js'
+import type { Brokers } from '../metadata/brokers.js'
 import { within } from '../within.js'
 
 /** How long new brokers may take to come online. */
 const onlineTimeoutMs = 5_000
 
-type Parts = Pick<TopicChangesParts, 'store' | 'clock' | 'broker' | 'brokers'>
+interface Parts extends Pick<BrokerContext, 'store' | 'clock'> {
+  readonly broker: LocalBroker
+  readonly brokers: Brokers
+}
 
 export interface BrokerDemand {
   readonly replicationFactor: number
