@@ -223,6 +223,7 @@ test('backup-not-current: a copy with its own backup directory gives up nothing'
 test('the log has the whole choice', async () => {
   const cluster = await situations['an old disk']()
   const [line] = cluster.logs('a', "a restore would not choose this cluster's timeline")
+  expect(line.fields.hint).not.toContain('backup-not-current --config-file FILE')
   expect(line.fields.hint).toContain(`metastore recover --name a --data-dir ${dataDirectory} `)
   expect(printed(cluster)).not.toContain(dataDirectory)
   expect(line.fields.problem).toContain('at most 2 revisions of the backup')

@@ -2,6 +2,7 @@ import type { Target } from '../../../archive/target/index.js'
 import { type ContinuousBackup, CurrentKeeper } from '../../../archive/writer/index.js'
 import { backoffBoundMs } from '../../../base/time/backoff.js'
 import type { Problem } from '../../../domain/problems/kinds.js'
+import { withOwnAccept } from '../../../member/accept-hint.js'
 import type { FoundArchive } from '../../../member/decide/facts.js'
 import type { OpenedData } from '../../../member/open/open-data.js'
 import { withOwnCommand } from '../../../member/recover-command.js'
@@ -255,7 +256,7 @@ export class BackupMonitor {
       timeline: rival.timeline.id,
       revision: rival.timeline.end.revision,
       problem: detail,
-      hint: withOwnCommand(configuration, remedy),
+      hint: withOwnAccept(configuration, withOwnCommand(configuration, remedy)),
     })
   }
 
