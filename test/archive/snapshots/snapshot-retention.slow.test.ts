@@ -362,13 +362,16 @@ test('in a directory, a snapshot gets its name after its records', async () => {
 test('a backup whose records fail stays reported, and does not replace a complete one', async () => {
   await using folder = await temporaryFolder('bucket')
   const failing = { ...topics }
-  const options = { topics: failing, configuration: { includesRecords: true } }
+  let nowMs = 0
+  const options = { topics: failing, dateMs: () => nowMs, configuration: { includesRecords: true } }
   await using member = await startBackups(folder.path, 1n, topicSnapshot, options)
   await member.idle()
   const complete = await listArchive(folder.path)
   failing.exportRecords = () => Promise.reject(new MetastoreError('permission-denied'))
+  nowMs = 10 * minuteMs
   await member.next()
-  await member.clock.advance(minuteMs / 2).then(member.idle)
+  // No backup is due at this check.
+  await member.next()
   expect(member.backups.isBackupFailing).toBe(true)
   expect(await listArchive(folder.path)).toEqual(expect.arrayContaining(complete))
 })

@@ -16,6 +16,7 @@ test.each<[string, Given]>([
   ['ETCD_DATA_DIR: would be', { ...withVariables({ ETCD_DATA_DIR: '/d' }), file: 'name: a' }],
   ['did you mean backup-key-file?', withLine('backup-keyfile: key')],
   ['did you mean backup-key-file?', withLine('backup-key: key')],
+  ['did you mean backup-key-file?', withLine('flags-override-file: true\nbackup-keyfile: key')],
   ['did you mean backup-directory?', withLine('backup-dir: /other')],
   ['did you mean data-dir?', withLine('data_dir: /other')],
   ['did you mean data-dir?', withLine('data-directory: /other')],
@@ -41,6 +42,10 @@ test.each<[string, Given]>([
   const { configuration, warnings } = setup(given)
   expect(configuration).toEqual(setup({ file }).configuration)
   expect(warnings[0]).toContain('has no effect')
+})
+
+test('an S3 URL needs a bucket', () => {
+  expect(rejection({ words: ['--backup-directory=s3://'] })).toContain('--backup-directory')
 })
 
 test.each(['', 'peer-'])('--%sclient-cert-auth needs a CA file', (prefix) => {
