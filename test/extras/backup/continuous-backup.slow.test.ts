@@ -343,7 +343,7 @@ test('a forced or re-bootstrapped cluster starts its own timeline', async () => 
   await cluster.advance(7000)
   for (const name of ['a', 'b', 'c']) {
     cluster.wipeDisk(name)
-    cluster.launch(name)
+    cluster.launch(name, ['--restore-if-empty=false'])
   }
   await cluster.converged()
   await put('a')

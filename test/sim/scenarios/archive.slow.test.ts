@@ -72,7 +72,10 @@ test.each(['an empty', 'a restored', 'a forced'] as const)(
     const { disk } = cluster.machine('a')
     if (successor === 'a forced') disk.restore('/data', earlier)
     if (successor === 'a restored') await restoreOldestSnapshot(cluster)
-    await cluster.start('a', successor === 'a forced' ? ['--force-new-cluster'] : [])
+    await cluster.start(
+      'a',
+      successor === 'a forced' ? ['--force-new-cluster'] : ['--restore-if-empty=false'],
+    )
     const fresh = await write(cluster, 'new', 12)
 
     expect(bucket.overwritten).toEqual([])

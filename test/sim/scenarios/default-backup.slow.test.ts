@@ -1,7 +1,9 @@
 // What `--backup-directory` gives without other flags.
 
 import { expect, test } from 'vitest'
+import { runRecover } from '../../remedies/recover-steps.js'
 import { bytes } from '../../support/requests.js'
+import { newestSnapshot, runFileRestore } from '../archive/restore-command.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
@@ -99,6 +101,31 @@ test("a cluster continues its archive beside another's snapshots, also after a r
   await expectRestore(cluster)
   const { count } = await cluster.complete(storeOf(cluster).range({ key: bytes('later') }))
   expect([count, cluster.logs('a', shared)]).toEqual([1, []])
+})
+
+test('a cluster that was restored from its scheduled snapshots begins an archive', async () => {
+  const cluster = await backedUp(scheduled)
+  cluster.wipeDisk('a')
+  const snapshot = newestSnapshot(cluster.bucket)
+  await cluster.complete(runFileRestore(cluster.machine('a'), cluster.flagsOf('a'), snapshot))
+  await cluster.start('a')
+  await cluster.advance(8000)
+  await expectRestore(cluster)
+})
+
+test('a recovery writes no claim beside scheduled snapshots', async () => {
+  const cluster = await backedUp(scheduled)
+  await startOther(cluster, scheduled)
+  await cluster.stop('a')
+  const plan = await runRecover(
+    cluster,
+    'a',
+    `recover ${cluster.flagsOf('a').join(' ')} --from local`,
+  )
+  expect(plan.action).toBe('seed')
+  await cluster.start('a')
+  await cluster.advance(8000)
+  expect([cluster.logs('a', shared).length, archiveOf(cluster)]).toEqual([1, []])
 })
 
 test('a first start creates a missing backup directory', async () => {

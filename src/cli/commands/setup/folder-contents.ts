@@ -1,6 +1,7 @@
 // The files in the folders of members, clients and the administrator.
 
 import { isIP } from 'node:net'
+import { isS3Url } from '../../../archive/target/index.js'
 import { shellWord } from '../../../base/encoding/quoting.js'
 import { type Identity, issueCertificate, type Validity } from '../../../net/tls/certificates.js'
 import { type ClusterPlan, initialClusterOf, type PlannedMember, urlOf } from './cluster-plan.js'
@@ -94,12 +95,13 @@ export function configFileText(
 ): string {
   const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
   const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
+  const mounted = `# Without data, wait for this directory instead of creating it: it may not be mounted.
+restore-if-empty: true
+`
   const backup = `
 # Back up every change, and restore the backup if all members have lost their data.
 backup-directory: ${JSON.stringify(plan.backupUrl)}
-backup-continuous: true
-restore-if-empty: true
-${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
+${isS3Url(plan.backupUrl ?? '') ? '' : mounted}${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true
 flags-override-file: true
