@@ -153,7 +153,7 @@ groups:
           problem: initial-cluster-outdated
         annotations:
           summary: A member's initial cluster is unsafe after a lost volume{{ range $i, $s := printf "metastore_problem{problem='initial-cluster-outdated',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: Put the current members in its `--initial-cluster` and its own address in `--initial-advertise-peer-urls`, and restart it. With `--backup-continuous` and `--restore-if-empty`, most changes of members need no new list.
+          description: Put the current members in its `--initial-cluster` and its own address in `--initial-advertise-peer-urls`, and restart it. With a continuous backup, most changes of members need no new list.
       - alert: MetastoreEtcdCanStart
         expr: max by (job, namespace) (metastore_problem{problem="etcd-can-start"} == 1)
         for: 5m

@@ -7,7 +7,7 @@ export const dataKinds = {
     scope: 'member',
     title: "A member's initial cluster is unsafe after a lost volume",
     remedy:
-      'Put the current members in its `--initial-cluster` and its own address in `--initial-advertise-peer-urls`, and restart it. With `--backup-continuous` and `--restore-if-empty`, most changes of members need no new list.',
+      'Put the current members in its `--initial-cluster` and its own address in `--initial-advertise-peer-urls`, and restart it. With a continuous backup, most changes of members need no new list.',
   },
   'etcd-can-start': {
     severity: 'warning',
