@@ -1,6 +1,12 @@
 // Remedies for the problems and warnings of a running member.
 
-import { anyRecoverCommand, recoverySteps, rejoinCommand, rejoinSteps } from './recovery-steps.js'
+import {
+  acceptCommand,
+  anyRecoverCommand,
+  recoverySteps,
+  rejoinCommand,
+  rejoinSteps,
+} from './recovery-steps.js'
 import { destructive, safe } from './remedy.js'
 
 export const problemRemedies = {
@@ -155,13 +161,14 @@ export const problemRemedies = {
       `Follow the remedy of backup-not-current or backup-unused, and this clears within 5 minutes. If the status has neither, run \`${verify}\`.`,
   }),
   'accept-missing-backup': destructive({
-    commands: () => ['metastore accept backup-missing --config-file FILE'],
+    commands: () => [acceptCommand('backup-missing')],
     text: ([accept]) =>
       `If you emptied or replaced the backup on purpose, run \`${accept}\` on the member's machine.`,
   }),
-  'delete-rehearsal-marks': destructive<'mark' | 'claim'>({
-    text: (_, { mark, claim }) =>
-      `If a rehearsal or a copy has used this backup, delete the files \`${mark}\` and \`${claim}\` from it, which gives up nothing.`,
+  'delete-rehearsal-marks': destructive({
+    commands: () => [acceptCommand('recovery-ignored')],
+    text: ([accept]) =>
+      `If a rehearsal or a copy has used this backup, run \`${accept}\` on a member's machine, which gives up nothing.`,
   }),
   'give-up-one-cluster': destructive({
     commands: () => [rejoinCommand],
@@ -174,7 +181,7 @@ export const problemRemedies = {
       `If a copy or an unrelated cluster shares the backup, first give that its own \`${directory}\`.`,
   }),
   'keep-running-cluster': destructive({
-    commands: () => ['metastore accept backup-not-current --config-file FILE'],
+    commands: () => [acceptCommand('backup-not-current')],
     text: ([accept]) =>
       `To keep this cluster without a restart, and give up the revisions that only the backup has, run \`${accept}\` on a member's machine.`,
   }),
@@ -237,9 +244,9 @@ export const problemRemedies = {
       `if it lists the members first, as Patroni up to 4.1.0 does, restart each member with ${flag}`,
   }),
   'separate-shared-backup': destructive({
-    commands: () => ['--backup-directory'],
-    text: ([directory]) =>
-      `give this cluster its own ${directory}, or remove those timelines if their clusters are gone`,
+    commands: () => ['--backup-directory', 'metastore snapshot delete BACKUP_URL --timeline ID'],
+    text: ([directory, remove]) =>
+      `give this cluster its own ${directory}; or, if those clusters are gone, follow any remedy of backup-not-current, and run "${remove}" for each timeline`,
   }),
   'delete-set-aside-data': destructive({
     text: () => 'delete it once it is not needed',

@@ -38,7 +38,7 @@ export async function planDeletion(target: Target, id: string): Promise<Timeline
     (name) => name.startsWith(`${id}-`) && !/^\w+-(offer|recovered)$/.test(name),
   )
   if (own.length === 0) {
-    const message = `${target.locate()} has no timeline ${excerpt(id)}; pass an ID from "metastore snapshot list", without any part after a dot`
+    const message = `${target.locate()} has no timeline ${excerpt(id)}; pass an ID from "metastore snapshot list BACKUP_URL", without any part after a dot`
     throw new MetastoreError('backup-not-found', message)
   }
   await requireUnneeded(target, catalogue, id)

@@ -50,10 +50,7 @@ export const backupKinds = {
     scope: 'cluster',
     title: 'The backup records a recovery that did not replace this cluster',
     remedy: [
-      advise('delete-rehearsal-marks', {
-        mark: 'continuous/CLUSTER-recovered',
-        claim: 'continuous/recovery',
-      }),
+      advise('delete-rehearsal-marks'),
       advise('reclaim-rehearsed-backup'),
       advise('give-up-one-cluster'),
     ].join(' '),

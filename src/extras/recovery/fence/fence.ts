@@ -1,6 +1,5 @@
 import { decodeAncestry, type Fork, isReplaced } from '../../../archive/format/index.js'
 import { startJob } from '../../../base/async/jobs.js'
-import { toHexId } from '../../../base/ids.js'
 import { pause, withDeadline } from '../../../base/time/clock.js'
 import { type Problem, problem } from '../../../domain/problems/kinds.js'
 import { clusterWaitOf } from '../../../member/cluster-wait.js'
@@ -100,12 +99,7 @@ export class Fence {
       'recovery-ignored',
       `the backup records a recovery at ${new Date(fork.dateMs).toISOString()}, which was not there when this cluster used its backup afterwards`,
     )
-    return [
-      {
-        ...found,
-        remedy: found.remedy.replace('CLUSTER', toHexId(this.#startup.identity.clusterId)),
-      },
-    ]
+    return [found]
   }
 
   /** Whether the store's history began with a recovery that the backup was not known to have when it was last read. */
