@@ -75,7 +75,11 @@ class Archive extends SampleArchive {
 
   /** What `--restore-if-empty` finds. */
   read() {
-    return readArchive({ environment: {} }, this, signal)
+    return readArchive(
+      { configuration: { backups: { continuous: {} } }, environment: {} },
+      this,
+      signal,
+    )
   }
 
   async found() {
