@@ -38,8 +38,11 @@ const storedFormats = {
   partitionLineage: { name: 'partition lineage', introducedIn: { 1: '0.9.0' } },
   /** In a topic's `config`. Earlier releases keep but ignore it. Its absence needs no migration: `status` asks. */
   singleCopyMark: { name: 'single-copy mark', introducedIn: { 1: '0.11.0' } },
-  /** A member row. It stays at 1 without early compaction. */
-  bootstrapRecord: { name: 'bootstrap record', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
+  /** A member row. It stays at 1 without early compaction, and at 2 if that needs a retention. Earlier releases read 3 as 1. */
+  bootstrapRecord: {
+    name: 'bootstrap record',
+    introducedIn: { 1: '0.5.0', 2: '0.6.0', 3: '0.11.0' },
+  },
   /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */
   removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
   /** Also a row that earlier releases keep but ignore. Its absence needs no migration. */
