@@ -61,7 +61,7 @@ export async function cloneWithOwnUrl(stage: Stage, name: string, count: string)
   const clone = site.addMachine('trial', site.machine(name).disk)
   const url = addTarget(site)
   const flags = [...clusterFlags(clone.name, [clone.name]), ...site.commonFlags]
-  flags.push(`--backup-directory=${url}`, '--backup-continuous', '--restore-if-empty=false')
+  flags.push(`--backup-directory=${url}`)
   if (Number(count) % 2 === 0) flags.push('--force-new-cluster')
   else if (!(await site.complete(site.recoverOn(clone, flags, { from: 'local' }))).isDone) return
   clone.start(flags)
@@ -87,7 +87,7 @@ async function hintAfterLoss(site: Site): Promise<string> {
   const machines = names.map((name) => world.machine(name))
   for (const machine of machines) {
     site.backup.giveKeys(machine.disk)
-    machine.start([...site.flagsOf(machine.name), '--restore-if-empty'])
+    machine.start(site.flagsOf(machine.name))
   }
   const hint = () => world.logs(names[0]).find(({ fields }) => fields.hint)?.fields.hint
   await world.until(

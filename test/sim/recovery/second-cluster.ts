@@ -25,8 +25,6 @@ export function rebuild(stage: Stage, count: string): Promise<void> {
   const isMistaken = Number(count) % 2 === 1
   const flagsOf = (isStart: boolean) => [
     '--backup-directory=/second/backup',
-    '--backup-continuous',
-    '--restore-if-empty=false',
     `--backup-key-file=${isMistaken && !isStart ? sourceKeyFile : ownKeyFile}`,
   ]
   return recoverSecond(stage, flagsOf, { startKeyFile: ownKeyFile })

@@ -128,11 +128,8 @@ export class Site {
     if (this.#enlisted.has(name)) flags.push('--initial-cluster-state=existing')
     if (this.has('auto')) flags.push('--auto-replace', '--auto-promote')
     if (!this.has('backup')) return flags
-    flags.push(this.has('auto') ? '--restore-if-empty' : '--restore-if-empty=false')
-    // The pinned scenarios without topics depend on the timing of a backup without records.
-    if (!this.has('topics')) flags.push('--backup-include-records=false')
     if (this.has('keys')) flags.push(`--backup-key-file=${keyFile}`)
-    flags.push(`--backup-directory=${this.backupUrl}`, '--backup-continuous')
+    flags.push(`--backup-directory=${this.backupUrl}`)
     return [...flags, '--backup-segment-interval=1s', ...this.backup.flags]
   }
 
