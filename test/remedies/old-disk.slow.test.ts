@@ -173,6 +173,25 @@ describe('members on their own disks', () => {
     },
   )
 
+  test.each([
+    ['forked its timeline', 1500],
+    ['begun a later timeline', 80_000],
+  ])('production restarts after an identical copy has %s and outlasted it', async (_, besideMs) => {
+    const cluster = await production('a', '--backup-segment-interval=1s')
+    const copy = cluster.addIsolatedMachine('copy')
+    copy.disk = cluster.copyOf(cluster.machine('a').disk)
+    copy.start(cluster.flagsOf('a'))
+    await cluster.until(() => copy.member !== undefined)
+    await put(cluster, 'a', 'key', 'own')
+    await cluster.advance(1500)
+    cluster.kill('a')
+    await cluster.advance(besideMs)
+    for (const value of 'xyz') await put(cluster, 'copy', 'key', value)
+    await cluster.advance(1500)
+    await cluster.start('a')
+    expect(await read(cluster, 'a', 'key')).toBe('own')
+  })
+
   test('production restarts after an identical copy has written beside it', async () => {
     const cluster = await production('a')
     await writeOnCopy(cluster)
