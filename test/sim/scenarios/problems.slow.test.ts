@@ -126,7 +126,7 @@ describe.each([
     cluster.bucket.objects.clear()
     cluster.machine('a').disk.erase('/backups')
     await cluster.advance(65_000)
-    const lasting = mode.length > 0 ? ['backup-missing'] : []
+    const lasting = mode.includes('--backup-continuous') ? ['backup-missing'] : []
     expect(await kindsOf(cluster)).toEqual([...lasting, 'backup-gap'])
     await cluster.advance(3_600_000)
     expect(await kindsOf(cluster)).toEqual(lasting)
