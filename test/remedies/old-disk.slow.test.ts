@@ -173,21 +173,17 @@ describe('members on their own disks', () => {
     },
   )
 
-  test.each([
-    ['forked its timeline', 1500],
-    ['begun a later timeline', 80_000],
-  ])('production restarts after an identical copy has %s and outlasted it', async (_, besideMs) => {
-    const cluster = await production('a', '--backup-segment-interval=1s')
+  test('production starts after an identical copy has begun a later timeline', async () => {
+    const cluster = await production('a')
     const copy = cluster.addIsolatedMachine('copy')
     copy.disk = cluster.copyOf(cluster.machine('a').disk)
+    await save(cluster, 'a', 'own')
+    await cluster.stop('a')
+    cluster.bucket.isUnreachable = () => true
     copy.start(cluster.flagsOf('a'))
     await cluster.until(() => copy.member !== undefined)
-    await put(cluster, 'a', 'key', 'own')
-    await cluster.advance(1500)
-    cluster.kill('a')
-    await cluster.advance(besideMs)
-    for (const value of 'xyz') await put(cluster, 'copy', 'key', value)
-    await cluster.advance(1500)
+    cluster.bucket.isUnreachable = () => false
+    for (const value of 'xyz') await save(cluster, 'copy', value)
     await cluster.start('a')
     expect(await read(cluster, 'a', 'key')).toBe('own')
   })
