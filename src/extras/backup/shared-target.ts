@@ -1,6 +1,6 @@
 // Tells a cluster's backups from those of other clusters at the same target.
 
-import { listRestores, readCatalogue } from '../../archive/format/index.js'
+import { listRestores, readCatalogue, readClaim } from '../../archive/format/index.js'
 import { listBackups, listLatestSnapshots } from '../../archive/snapshots/index.js'
 import { openObject, type Target } from '../../archive/target/index.js'
 import { findOwnBases } from '../../archive/writer/index.js'
@@ -30,7 +30,7 @@ export async function findOwnSnapshot(
  * @throws `no-leader` until the cluster's bootstrap is known, or an error of the target
  */
 export async function isSharedTarget(
-  { configuration, identity: { clusterId }, peers, time }: OpenedData,
+  { configuration, identity: { clusterId }, peers, store, time }: OpenedData,
   target: Target,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -43,6 +43,9 @@ export async function isSharedTarget(
     ({ state, snapshot }) => state === 'foreign' && latest.includes(snapshot),
   )
   if (foreign.length === 0) return false
+  // The operator has given the archive to this cluster, and nothing is restored from it until that has a base.
+  const claim = await readClaim(target, signal)
+  if (claim?.replaces.length && store.cluster.isRecoveredBy(claim.id)) return false
   // A restored cluster is a new owner, so the backups that it came from look foreign too.
   const isRestored = owner.standing.restoredRevision > 0
   if (isRestored || backups.every(({ state }) => state !== 'saved')) {

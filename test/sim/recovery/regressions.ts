@@ -149,4 +149,10 @@ export const regressions = [
     steps:
       '3 auto topics: kill a, partition ac, race, replicas 5, prepare b local, snapshot, restore-file, start a, partition c, wipe ab, race, start c, race, replicas 4, old-disk b',
   },
+  {
+    fault: 'a recovered cluster takes the backup that it has claimed for a shared one',
+    seed: 7009,
+    steps:
+      '1 backup auto: snapshot, restore-file, kill a, blackout, start a, move a, race, blackout, start a, interrupt a any 39, kill a, prepare a any, start a, race, start a',
+  },
 ]
