@@ -75,7 +75,7 @@ test.for(
 test.for([continuous, scheduled])(
   'an idle cluster stops needing its old key, even for what it has restored (%s)',
   async (mode) => {
-    const restoring = mode === continuous ? ['--restore-if-empty'] : []
+    const restoring = mode === continuous ? ['--restore-if-empty'] : ['--restore-if-empty=false']
     const { cluster, giveKeys, problemsOf } = await encryptedCluster(
       'a',
       often,

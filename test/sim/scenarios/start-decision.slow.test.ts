@@ -91,7 +91,11 @@ test('all attempts of a start share one limit on calls to the backup directory',
   cluster.wipeDisk('a')
   cluster.partition('a')
   using open = vi.spyOn(targets, 'openTarget')
-  await cluster.start('a', [listOf('abc'), '--backup-directory=/backups'])
+  await cluster.start('a', [
+    listOf('abc'),
+    '--backup-directory=/backups',
+    '--restore-if-empty=false',
+  ])
   cluster.heal()
   await replaced(cluster, 'a', formerId)
   const [first, second] = open.mock.calls.map(([, { files }]) => files)
