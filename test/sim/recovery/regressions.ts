@@ -155,4 +155,10 @@ export const regressions = [
     steps:
       '1 backup auto: snapshot, restore-file, kill a, blackout, start a, move a, race, blackout, start a, interrupt a any 39, kill a, prepare a any, start a, race, start a',
   },
+  {
+    fault: 'old disks wait for writes that their backup cannot restore, and name no way out',
+    seed: 7086,
+    steps:
+      '3 backup topics programs: heal, shrink a, wipe b, backup-expire 64, old-disk b, race, backup-lose 11, partition b, kill c, old-disk c, recover b to, start c',
+  },
 ]

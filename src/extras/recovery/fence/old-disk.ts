@@ -56,7 +56,11 @@ export async function holdIfBehindBackup(
     return startError(configuration, 'data-directory-unusable', [problem, ...remedies].join('\n'))
   }
   if (!endsBefore(logEnd, end)) return undefined
-  const hint = `start the members that are down.\n${advise('recover-if-all-behind', { command })}`
+  const hint = [
+    'start the members that are down.',
+    advise('recover-if-all-behind', { command }),
+    advise('continue-without-later-writes', { command }),
+  ].join('\n')
   holdUntilCaughtUp(opened, end, { missing: [lack], hint })
   return undefined
 }
