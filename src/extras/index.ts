@@ -55,6 +55,7 @@ export const extras: MemberExtras = {
       },
       async beforePeers(opened) {
         await memory.load()
+        fence.beginWait()
         outdated = await holdIfBehindBackup(opened, memory)
       },
       async admit(data) {

@@ -2,7 +2,7 @@ import { decodeAncestry, type Fork, isReplaced } from '../../../archive/format/i
 import { startJob } from '../../../base/async/jobs.js'
 import { pause, withDeadline } from '../../../base/time/clock.js'
 import { type Problem, problem } from '../../../domain/problems/kinds.js'
-import { clusterWaitOf } from '../../../member/cluster-wait.js'
+import { type ClusterWait, clusterWaitOf } from '../../../member/cluster-wait.js'
 import type { PeerHost } from '../../../member/peers/peer-host.js'
 import type { PeerRejections } from '../../../member/peers/peer-rejections.js'
 import { type IdentifiedStartup, startsEmpty } from '../../../member/startup.js'
@@ -31,6 +31,7 @@ export class Fence {
   readonly #sources: ForkSources
   readonly #closing = new AbortController()
   #store: ReplicatedStore | undefined
+  #backupWait: ClusterWait | undefined
   #askingPeers: Promise<void> | undefined
   /** The latest fork in the backup that names this history, but has not replaced it. */
   #outlived: Fork | undefined
@@ -54,6 +55,11 @@ export class Fence {
     if (!startsEmpty(startup.start.kind)) void this.#sources.ask()
   }
 
+  /** Begins the wait of {@link guard} for the backup, so that it overlaps with the start's other reads. */
+  beginWait(): void {
+    this.#backupWait = clusterWaitOf(this.#startup, startTimeoutMs)
+  }
+
   /**
    * Checks now, and then for as long as the member runs. Call before clients are served or anything is archived.
    * @throws MetastoreError `member-removed`
@@ -65,7 +71,11 @@ export class Fence {
     this.#store = store
     this.#noteAwaited(store)
     if (startsEmpty(start.kind)) return this.#watch(store)
-    await clusterWaitOf(startup, startTimeoutMs).untilDone(this.#sources.ask())
+    const wait = clusterWaitOf(startup, startTimeoutMs)
+    await Promise.all([
+      (this.#backupWait ?? wait).untilDone(this.#sources.ask()),
+      wait.untilDone(this.#sources.askPeers()),
+    ])
     if (start.kind === 'force' && store.isForcedStart && recovery?.seed === undefined) {
       const recorded = recordForcedFork(startup, store, this.#sources.forks).then(
         () => this.#watch(store),

@@ -76,6 +76,11 @@ export class ForkSources {
     await Promise.all([backup, ...this.#peerUrls].map((name) => this.#askIfDue(name, isInDoubt)))
   }
 
+  /** Asks only the peers that have yet to respond. Never rejects. */
+  async askPeers(): Promise<void> {
+    await Promise.all(this.#peerUrls.map((url) => this.#askIfDue(url, false)))
+  }
+
   /** @throws an error of the backup */
   async readBackup(signal: AbortSignal): Promise<void> {
     const { configuration, backupTarget, identity } = this.#startup

@@ -17,7 +17,7 @@ import { readUrls } from '../../backup/backup-urls.js'
 import { placeIdOf, placeOf } from '../../backup/place.js'
 
 /** How long a start waits for the backup. */
-const readTimeoutMs = 3000
+const readTimeoutMs = 2000
 const replayPollMs = 10
 /** A replay makes no progress on a full disk. */
 const replayStallMs = 2000
