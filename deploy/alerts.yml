@@ -355,7 +355,7 @@ groups:
           problem: recovery-ignored
         annotations:
           summary: The backup records a recovery that did not replace this cluster
-          description: 'If a rehearsal or a copy has used this backup, delete the files `continuous/CLUSTER-recovered` and `continuous/recovery` from it, which gives up nothing. If the status then reports backup-not-current, run "metastore accept backup-not-current --config-file FILE". If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`'
+          description: "If a rehearsal or a copy has used this backup, run `metastore accept recovery-ignored --config-file FILE` on a member's machine, which gives up nothing. If the status then reports backup-not-current, run \"metastore accept backup-not-current --config-file FILE\". If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`"
       - alert: MetastoreBackupUnused
         expr: max by (job, namespace) (metastore_problem{problem="backup-unused"} == 1)
         for: 1m
