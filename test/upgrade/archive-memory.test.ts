@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { silentLogger } from '../../src/base/logging/logger.js'
 import { ArchiveMemory } from '../../src/extras/backup/archive-memory.js'
+import { resolveConfiguration } from '../../src/member/configuration/index.js'
 import { CleanupStack } from '../../src/member/startup.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
@@ -10,7 +11,11 @@ const fixture = `${import.meta.dirname}/fixtures/archive-memory-1.json`
 
 async function load(dataDirectory: string): Promise<ArchiveMemory> {
   const memory = new ArchiveMemory({
-    configuration: { dataDirectory, backups: { continuous: {} } },
+    configuration: {
+      ...resolveConfiguration(new Map()),
+      dataDirectory,
+      backups: { continuous: {} },
+    },
     environment: { disk: { fileSystem: systemFileSystem }, logger: silentLogger },
     backupTarget: { locate: () => 's3://simulation/archive' },
     cleanup: new CleanupStack(),

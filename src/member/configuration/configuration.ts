@@ -52,6 +52,8 @@ export interface Configuration extends PlainFields, ListenerConfiguration {
   readonly initialRetentionMs: number
   /** Undefined if scheduled backups are disabled. */
   readonly backups: BackupConfiguration | undefined
+  /** False without a backup directory. */
+  readonly restoreIfEmpty: boolean
   /** Whether leases keep their remaining time when the leader changes. */
   readonly leaseCheckpoints: boolean
   /** Undefined for simple tokens. */

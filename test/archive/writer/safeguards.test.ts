@@ -52,7 +52,7 @@ test('the check for an unmounted backup directory counts towards those threads',
   const hang = vi.fn(() => new Promise<never>(() => {}))
   const fileSystem = Object.assign(new MemoryFiles(), { exists: hang })
   const target = await openTarget('/backups', { files: backupFiles(fileSystem, []) })
-  const startup = { environment: { disk: { fileSystem, checkWritable: hang } } }
+  const startup = { configuration: {}, environment: { disk: { fileSystem, checkWritable: hang } } }
   for (let read = 0; read < 4; read++) void readArchive(startup, target)
   await new Promise(setImmediate)
   expect(hang).toHaveBeenCalledTimes(2)

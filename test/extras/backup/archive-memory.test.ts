@@ -4,11 +4,14 @@ import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 
+import { resolveConfiguration } from '../../../src/member/configuration/index.js'
+
+const configuration = resolveConfiguration(new Map())
 const { signal } = new AbortController()
 const base = { timeline: 'a', writer: 'b', snapshot: 'metastore-2030-01-01T00-00-01.000Z.db' }
 
 test('a listing that began before a base was stored need not show it', async () => {
-  const memory = new ArchiveMemory({ configuration: {}, environment: { logger: silentLogger } })
+  const memory = new ArchiveMemory({ configuration, environment: { logger: silentLogger } })
   const onListed = memory.beginListing(0, signal)
   await memory.noteBase({ ...base, position: { index: 20 } })
   await onListed([])
@@ -33,7 +36,7 @@ test.for([
   }))
   const files = others.map((each) => encodeBase(each, Buffer.alloc(0)))
   const memory = new ArchiveMemory({
-    configuration: {},
+    configuration,
     environment: { logger: silentLogger },
     backupTarget: {
       locate: () => '',
@@ -48,7 +51,7 @@ test.for([
 test('a denied manifest does not make the backup count as missing', async () => {
   const get = () => Promise.reject(new MetastoreError('backup-denied'))
   const memory = new ArchiveMemory({
-    configuration: {},
+    configuration,
     environment: { logger: silentLogger },
     backupTarget: { locate: () => '', get },
   })
@@ -58,7 +61,7 @@ test('a denied manifest does not make the backup count as missing', async () => 
 })
 
 test('a comparison that a shutdown interrupts reports nothing, and forgets nothing', async () => {
-  const memory = new ArchiveMemory({ configuration: {}, environment: { logger: silentLogger } })
+  const memory = new ArchiveMemory({ configuration, environment: { logger: silentLogger } })
   await memory.noteBase({ ...base, position: { index: 20 } })
   await memory.beginListing(50, AbortSignal.abort())([])
   expect(memory.isMissing).toBe(false)
