@@ -6,7 +6,7 @@ import { ArchiveMemory } from '../../../src/extras/backup/archive-memory.js'
 
 import { resolveConfiguration } from '../../../src/member/configuration/index.js'
 
-const configuration = resolveConfiguration(new Map())
+const configuration = { ...resolveConfiguration(new Map()), dataDirectory: undefined }
 const { signal } = new AbortController()
 const base = { timeline: 'a', writer: 'b', snapshot: 'metastore-2030-01-01T00-00-01.000Z.db' }
 
