@@ -133,6 +133,16 @@ test('a new folder gets the edits that the others share, but none for one member
   })
 })
 
+test.each(['backup-continuous: true', 'backup-retention: 168h'])(
+  'a new folder gets %s, without which backup-keep would shorten the retention',
+  async (line) => {
+    const cluster = await createCluster(['a'], {})
+    appendFileSync(cluster.path('a/metastore.yaml'), `backup-keep: 2\n${line}\n`)
+    await runLine(`cert member b=127.0.0.22 --dir ${cluster.path('.')}`, {})
+    expect(readFileSync(cluster.path('b/metastore.yaml'), 'utf8')).toContain(line)
+  },
+)
+
 test('a misspelled key of another folder is reported, and not copied', async () => {
   const cluster = await createCluster(['a', 'b'], {})
   for (const name of 'ab')
