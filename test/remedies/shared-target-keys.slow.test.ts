@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { parseBackupKeys } from '../../src/archive/target/index.js'
 import {
@@ -7,6 +8,7 @@ import {
   oldKey,
   settleMs,
 } from '../sim/archive/encrypted-cluster.js'
+import { runFileRestore } from '../sim/archive/restore-command.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { clusterFlags } from '../sim/world/machine.js'
 import { deleteOldTimeline } from './accept-steps.js'
@@ -60,6 +62,24 @@ test("a cluster changes its key beside another's snapshots, and each needs only 
   await cluster.until(() => hasKeyProblem('a'))
   await cluster.advance(settleMs)
   expect([hasKeyProblem('a'), keysOf('a')]).toEqual([true, [newId]])
+})
+
+test('a restored cluster saves snapshots by default beside those of another key', async () => {
+  const { cluster, giveKeys, other, saveMore } = await sharedTarget(...scheduled)
+  giveKeys('z', newKey, oldKey)
+  await saveMore('z', 4)
+  other.kill()
+  const responses = await cluster.complete(Readable.from(cluster.store('a').snapshot({})).toArray())
+  const snapshot = Buffer.concat(responses.map(({ blob }) => blob))
+  cluster.wipeDisk('a')
+  giveKeys('a', oldKey)
+  await cluster.complete(runFileRestore(cluster.machine('a'), cluster.flagsOf('a'), snapshot))
+  const count = cluster.logs('a', 'saved backup').length
+  const backup = [`--backup-directory=${bucketUrl}`, `--backup-key-file=${keyFile}`]
+  cluster.machine('a').start([...clusterFlags('a', ['a']), '--engine=memory', ...backup, often])
+  await cluster.advance(settleMs)
+  expect(cluster.logs('a', 'backup failed')).toEqual([])
+  expect(cluster.logs('a', 'saved backup').length).toBeGreaterThan(count)
 })
 
 test('a key change leaves the snapshots of a stopped cluster as they are', async () => {

@@ -23,6 +23,7 @@ export {
   findAbandonment,
   hasFollowed,
   hasWrites,
+  lastActiveMs,
   latestTimelines,
   lineageFrom,
   mayHaveBase,

@@ -15,7 +15,7 @@ import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { FoundArchive } from '../../member/decide/facts.js'
 import type { Startup } from '../../member/startup.js'
 import { type ArchiveState, readArchiveState } from './archive-state.js'
-import { findOwnSnapshot } from './shared-target.js'
+import { findLaterSnapshot, findOwnSnapshot } from './shared-target.js'
 
 /** @param state is read unless it is given */
 export async function readArchive(
@@ -56,6 +56,11 @@ export async function readArchive(
     const { timeline } = planRestore(catalogue, { kind: 'latest' })
     if (members.length === 0) {
       throw new MetastoreError('data-corrupt', `timeline ${timeline.id} has no intact member list`)
+    }
+    const later = await findLaterSnapshot(configuration, target, { catalogue, timeline }, signal)
+    if (later !== undefined) {
+      const message = `the continuous backup ends before ${target.locate(later)}, which may hold this cluster's later data; to restore that, pass it to recover as --from`
+      throw new MetastoreError('backup-failed', message)
     }
     const clusterId = BigInt(`0x${timeline.clusterId}`)
     const abandoned = await findAbandonment(target, timeline, signal)

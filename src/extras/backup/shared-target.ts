@@ -1,7 +1,15 @@
 // Tells a cluster's backups from those of other clusters at the same target.
 
-import { listRestores, readCatalogue, readClaim } from '../../archive/format/index.js'
-import { listBackups, listLatestSnapshots } from '../../archive/snapshots/index.js'
+import {
+  type Catalogue,
+  lastActiveMs,
+  listRestores,
+  pendingSuccessor,
+  readCatalogue,
+  readClaim,
+  type Timeline,
+} from '../../archive/format/index.js'
+import { listBackups, listLatestSnapshots, listOwnedAlike } from '../../archive/snapshots/index.js'
 import { openObject, type Target } from '../../archive/target/index.js'
 import { findOwnBases } from '../../archive/writer/index.js'
 import { hasCode } from '../../base/errors/errors.js'
@@ -22,6 +30,32 @@ export async function findOwnSnapshot(
 ): Promise<string | undefined> {
   for (const name of await listLatestSnapshots(target, signal))
     if ((await listsMembers(flags, target, name, signal)) !== false) return name
+  return undefined
+}
+
+/**
+ * Finds a snapshot that the configured members saved without an archive, after `timeline` had ended.
+ * @throws an error of the target
+ */
+export async function findLaterSnapshot(
+  flags: MemberConfiguration,
+  target: Target,
+  { catalogue, timeline }: { readonly catalogue: Catalogue; readonly timeline: Timeline },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const later = catalogue.snapshots.filter(({ dateMs }) => dateMs > lastActiveMs(timeline))
+  // A successor's first snapshot may have missed its manifest.
+  if (later.length === 0 || pendingSuccessor(catalogue, timeline)) return undefined
+  const base = timeline.periods.at(-1)?.bases.at(-1)?.snapshot ?? ''
+  const owned = await listOwnedAlike(target, base, signal)
+  // So may one snapshot of the timeline itself, in a crash.
+  const hasMovedOn = later.filter(({ name }) => owned.has(name)).length > 1
+  for (const name of await listLatestSnapshots(target, signal)) {
+    if (!later.some((each) => each.name === name) || (owned.has(name) && !hasMovedOn)) continue
+    if (!(await listsMembers(flags, target, name, signal).catch(unlessLocked))) continue
+    const { revision } = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+    if (!owned.has(name) || revision > timeline.end.revision) return name
+  }
   return undefined
 }
 
@@ -56,9 +90,17 @@ export async function isSharedTarget(
     ]
     if (ids.includes(clusterId)) return false
   }
+  if (!isRestored) return true
   for (const { snapshot } of foreign)
-    if (!isRestored || !(await listsMembers(configuration, target, snapshot, signal))) return true
+    if (!(await listsMembers(configuration, target, snapshot, signal).catch(unlessLocked)))
+      return true
   return false
+}
+
+/** Another cluster may have changed its key. */
+function unlessLocked(error: unknown): false {
+  if (hasCode(error, 'backup-key')) return false
+  throw error
 }
 
 /** Returns undefined if the snapshot is damaged. */

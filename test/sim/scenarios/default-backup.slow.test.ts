@@ -67,6 +67,37 @@ test.each([[[]], [scheduled]])(
   },
 )
 
+test.each(['the same', 'an earlier'])(
+  'an empty member exits if its snapshots are newer than an archive of %s cluster',
+  async (which) => {
+    const cluster = await backedUp()
+    cluster.kill('a')
+    if (which === 'an earlier') cluster.wipeDisk('a')
+    await cluster.start('a', [...often, ...scheduled, '--restore-if-empty=false'])
+    await cluster.complete(storeOf(cluster).put({ key, value: bytes('later') }))
+    await cluster.advance(12_000)
+    cluster.wipeDisk('a')
+    await expect(cluster.start('a')).rejects.toThrow(`${savedBy(cluster, 'a').at(-1)}, which may`)
+    const saved = new Map([['/later.db', newestSnapshot(cluster.bucket)]])
+    cluster.machine('a').disk.restore('/later.db', saved)
+    await runRecover(cluster, 'a', `recover ${cluster.flagsOf('a').join(' ')} --from /later.db`)
+    await cluster.start('a')
+    await cluster.advance(8000)
+    cluster.wipeDisk('a')
+    await cluster.start('a')
+    const { kvs } = await cluster.complete(storeOf(cluster).range({ key }))
+    expect(kvs[0]?.value.toString()).toBe('later')
+  },
+)
+
+test('an empty member restores an archive whose later snapshots add nothing', async () => {
+  const cluster = await backedUp()
+  cluster.kill('a')
+  await cluster.start('a', [...often, ...scheduled])
+  await cluster.advance(12_000)
+  await expectRestore(cluster)
+})
+
 test("a new cluster starts beside another's snapshots, and begins no archive", async () => {
   const cluster = await backedUp(scheduled)
   await startOther(cluster, [])

@@ -145,7 +145,7 @@ export function hasFollowed(later: Timeline, earlier: Timeline): boolean {
   return lastActiveMs(earlier) <= startMsOf(later)
 }
 
-function lastActiveMs(timeline: Timeline): number {
+export function lastActiveMs(timeline: Timeline): number {
   const snapshotMs = snapshotDateMs(timeline.periods.at(-1)?.bases.at(-1)?.snapshot ?? '') ?? 0
   return Math.max(timeline.end.timeMs, snapshotMs)
 }
