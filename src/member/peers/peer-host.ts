@@ -174,7 +174,9 @@ export class PeerHost {
       isConnected: this.isConnected(id),
     }))
     const data = await extras.describeData(this.#options, request, store, members)
-    return { ...cluster, ...data, restoredRevision: this.directory.standing.restoredRevision }
+    const { restoredRevision } = this.directory.standing
+    const { index: voteFloorIndex, term: voteFloorTerm } = this.voteFloor.committed ?? {}
+    return { ...cluster, ...data, restoredRevision, voteFloorIndex, voteFloorTerm }
   }
 
   get directory(): OwnDirectory {

@@ -100,6 +100,8 @@ export interface RunningPeer {
   readonly memberId: bigint | undefined
   readonly members: readonly (ArchivedMember & { readonly isConnected: boolean })[]
   readonly isServing: boolean
+  /** Set while it is behind its backup, and votes for no log that ends earlier. */
+  readonly voteFloor?: Pick<Position, 'index' | 'term'> | undefined
   readonly history: History | undefined
   /** Its partitions, by group ID. Undefined while it catches up, or if the local data has no records. */
   readonly lineages?: ReadonlyMap<bigint, Lineage | undefined> | undefined

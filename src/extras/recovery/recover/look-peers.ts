@@ -118,6 +118,7 @@ async function ask(
 
 function runningPeer(listedName: string, url: string, cluster: PeerCluster): RunningPeer {
   const { clusterId, history, recovery, isServing = false } = cluster
+  const { voteFloorIndex: index, voteFloorTerm: term = 0 } = cluster
   const stateOf = (id: bigint) => history?.members.find((each) => each.memberId === id)
   const members = cluster.members.map(({ memberId: id, name, peerUrls }) => ({
     id,
@@ -137,6 +138,7 @@ function runningPeer(listedName: string, url: string, cluster: PeerCluster): Run
     memberId,
     members,
     isServing,
+    voteFloor: index === undefined ? undefined : { index, term },
     history: reported,
     lineages:
       cluster.lineages &&
