@@ -125,7 +125,7 @@ groups:
           severity: warning
           problem: member-waiting
         annotations:
-          summary: A new member serves no clients yet{{ range $i, $s := printf "metastore_problem{problem='member-waiting',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          summary: A member serves no clients yet{{ range $i, $s := printf "metastore_problem{problem='member-waiting',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: It serves once it has caught up with a leader. If it has none, start a majority of the voting members, and check the peer URLs and firewalls.
       - alert: MetastoreClockSkew
         expr: max by (job, namespace) (metastore_problem{problem="clock-skew"} == 1)

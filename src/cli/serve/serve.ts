@@ -120,13 +120,18 @@ async function serveUntil(
 }
 
 function announce(member: Member, logger: Logger, env: NodeJS.ProcessEnv): void {
-  logger.info('ready to serve client requests', {
-    listenClientUrls: member.clientUrls,
-    advertiseClientUrls: member.advertisedClientUrls,
-    ...(member.metricsUrls.length > 0 && { listenMetricsUrls: member.metricsUrls }),
-    etcdVersion: etcdApiVersion,
-    metastoreVersion,
-  })
+  const { gate } = member.store
+  const logReady = () =>
+    logger.info('ready to serve client requests', {
+      listenClientUrls: member.clientUrls,
+      advertiseClientUrls: member.advertisedClientUrls,
+      ...(member.metricsUrls.length > 0 && { listenMetricsUrls: member.metricsUrls }),
+      etcdVersion: etcdApiVersion,
+      metastoreVersion,
+    })
+  // A member that is behind its backup may wait for an operator. A shutdown calls the listener too.
+  if (gate.isBehind) gate.whenOpen(() => gate.isOpen && logReady())
+  else logReady()
   void notifySystemd(env, logger)
   saveCompileCache()
 }

@@ -35,7 +35,8 @@ function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
 }
 
 function waitProblems(name: string, gate: ReplicatedStore['gate']): Problem[] {
-  if (gate.isOpen) return []
+  // Whoever holds a member back reports why.
+  if (gate.isOpen || gate.isBehind) return []
   const state = gate.hasData ? 'finished its initial setup' : "received the cluster's data"
   return [problem('member-waiting', `member ${name} has not ${state} yet`)]
 }

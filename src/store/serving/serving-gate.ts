@@ -88,6 +88,11 @@ export class ServingGate {
     return this.#unfilledDirectoryId === undefined
   }
 
+  /** True from {@link awaitCatchUp} until {@link markCaughtUp}. */
+  get isBehind(): boolean {
+    return this.#isBehind
+  }
+
   get isOpen(): boolean {
     return this.hasData && !this.#isSettingUp && !this.#isBehind
   }

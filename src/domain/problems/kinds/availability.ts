@@ -62,7 +62,7 @@ export const availabilityKinds = {
     severity: 'warning',
     scope: 'member',
     isTransient: true,
-    title: 'A new member serves no clients yet',
+    title: 'A member serves no clients yet',
     remedy:
       'It serves once it has caught up with a leader. If it has none, start a majority of the voting members, and check the peer URLs and firewalls.',
   },

@@ -4,7 +4,9 @@ import { decodeAncestry, type Position } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { findUndisputedEnd } from '../../../archive/writer/index.js'
 import { pause } from '../../../base/time/clock.js'
+import { problem } from '../../../domain/problems/kinds.js'
 import { advise } from '../../../domain/remedies/advise.js'
+import { anyRecoverCommand } from '../../../domain/remedies/recovery-steps.js'
 import { clusterWaitOf } from '../../../member/cluster-wait.js'
 import { startError } from '../../../member/errors.js'
 import type { MemberStoreOptions } from '../../../member/open/open-store.js'
@@ -52,8 +54,8 @@ export async function holdIfBehindBackup(
       advise('restore-later-writes', { command }),
       advise('give-up-later-writes', { command }),
     ]
-    const problem = `${lack}, as on an old copy of its disk. No data was changed.`
-    return startError(configuration, 'data-directory-unusable', [problem, ...remedies].join('\n'))
+    const cause = `${lack}, as on an old copy of its disk. No data was changed.`
+    return startError(configuration, 'data-directory-unusable', [cause, ...remedies].join('\n'))
   }
   if (!endsBefore(logEnd, end)) return undefined
   const hint = [
@@ -62,6 +64,12 @@ export async function holdIfBehindBackup(
     advise('continue-without-later-writes', { command }),
   ].join('\n')
   holdUntilCaughtUp(opened, end, { missing: [lack], hint })
+  const waiting = {
+    ...problem('member-waiting', `member ${configuration.name} may be on an old disk: ${lack}`),
+    // Anyone may read the status, so it has no paths.
+    remedy: `Start the members that are down.\n${advise('recover-if-all-behind', { command: anyRecoverCommand })}`,
+  }
+  opened.problems.register(() => (store.gate.isBehind ? [waiting] : []))
   return undefined
 }
 
