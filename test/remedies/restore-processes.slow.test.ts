@@ -58,11 +58,11 @@ async function expectOneCluster(cluster: Cluster, started = names, flags: string
   return header.revision
 }
 
-/** Returns what the last command has printed. */
+/** Returns what the commands have printed. */
 async function restoreAll(cluster: Cluster, words: string): Promise<string> {
   let printed = ''
   for (const name of names) {
-    printed = await run(`snapshot restore ${words} --config-file ${fileOf(cluster, name)}`)
+    printed += await run(`snapshot restore ${words} --config-file ${fileOf(cluster, name)}`)
   }
   return printed
 }
@@ -111,6 +111,7 @@ test.each(['the archive', 'a copy'])(
 
     const again = `${file} --initial-cluster-token again`
     const printed = await restoreAll(cluster, again)
+    expect(new Set(printed.match(/--bump-revision \d+/g)).size).toBe(1)
     const remedy =
       file === snapshot
         ? remedyIn(printed, 'bump-past-backups')

@@ -81,8 +81,7 @@ export async function restoreFromFile(
     const warnings = failures.slice(0, 1).map(describeUnread)
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
-      if (given.raisedBy === undefined && !isAlone)
-        warnings.push(orderWarning(restored, clock.dateMs()))
+      if (given.raisedBy === undefined && !isAlone) warnings.push(orderWarning(restored, options))
       return { ...restored, warnings, isArchived: false }
     }
     const { catalogue, restores } = siblings
@@ -129,11 +128,21 @@ function describeUnread({ message }: MetastoreError): string {
   return `cannot read the backups beside this snapshot: ${message}`
 }
 
-function orderWarning({ revision, addedRevisions }: Restored, dateMs: number): string {
+function orderWarning(
+  { revision, addedRevisions }: Restored,
+  { configuration, environment }: RestoreFileOptions,
+): string {
+  const risk =
+    'if the cluster has already been restored since this snapshot was saved, watchers can miss events, unless that restore had this file and a token with a lower number, as restored-1 is to restored-2'
+  // The number depends on the clock, and members with different numbers split. So only one prints it.
+  const [first] = configuration.initialCluster.map(({ name }) => name).sort()
+  if (configuration.name !== first)
+    return `${risk}; in that case, follow the advice that this command prints for member ${first}`
+  const dateMs = environment.clock.dateMs()
   const revisions = String(
     revisionByClock(dateMs, revision + defaultRaise) - revision + addedRevisions,
   )
-  return `if the cluster has already been restored since this snapshot was saved, watchers can miss events, unless that restore had this file and a token with a lower number, as restored-1 is to restored-2; ${advise('bump-if-restored-before', { revisions, step: String(defaultRaise) })}`
+  return `${risk}; ${advise('bump-if-restored-before', { revisions, step: String(defaultRaise) })}`
 }
 
 /** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */
