@@ -4,9 +4,10 @@ import { expect, test } from 'vitest'
 import { put, read } from '../sim/scenarios/requests.js'
 import { SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
+import { acceptOn } from './accept-steps.js'
 import { remedyIn } from './printed.js'
 import { recoverInTurn, runRecover } from './recover-steps.js'
-import { findingsOf } from './simulated-operator.js'
+import { findingsOf, stopAll } from './simulated-operator.js'
 
 /** Stops all members, and starts `old` on the disks that they had before the last write. */
 async function held(names: string, old = names) {
@@ -50,6 +51,17 @@ test('the status names the backup, and its remedy restores every write', async (
   await recoverInTurn(cluster, 'cba', remedyIn(found[0].remedy, 'recover-if-all-behind'))
   await expectServing(cluster, 'abc')
   expect(await waits()).toEqual([])
+})
+
+test('no member of the recovered cluster has a recovery to accept', async () => {
+  const cluster = await held('abc')
+  const { hint } = cluster.logs('a', 'waiting for a member that has the latest writes')[0].fields
+  await recoverInTurn(cluster, 'abc', remedyIn(hint, 'recover-if-all-behind'))
+  await cluster.advance(20_000)
+  const accept = { command: () => 'accept recovery-ignored --config-file FILE' } as never
+  await stopAll(cluster)
+  for (const name of 'abc')
+    await expect(acceptOn(cluster, name, accept)).rejects.toThrow('nothing to accept')
 })
 
 test('the member that has the writes needs only a start', async () => {

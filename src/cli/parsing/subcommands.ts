@@ -70,7 +70,12 @@ const accept = {
     "bootstrap-mismatch makes a member forget that its peers had another cluster's data.\n\n" +
     'force-flag-ignored makes --force-new-cluster apply again at the next start.\n\n' +
     "Give it the member's --config-file, or the member's flags and variables.",
-  operands: [['<problem>', 'One of the names above']],
+  operands: [
+    [
+      '<problem>',
+      'Problem name: backup-not-current, backup-missing, recovery-ignored, data-lost, bootstrap-mismatch or force-flag-ignored',
+    ],
+  ],
   flags: [backupKeyFlag, dryRunFlag, yesFlag, resultJsonFlag, ...memberFlags],
 } as const satisfies CommandDefinition
 

@@ -61,7 +61,7 @@ export function checkConsumerOptions(options: ConsumerOptions): void {
   // Until the first failure, a batch looks like a plain loop, so either default would harm one.
   if (autoCommit === undefined && name !== undefined) {
     throw new TypeError(
-      'a consumer with a name requires autoCommit: pass true if the loop finishes each record before it asks for the next, or false for batches and streams, and replace commit() with commit(record)',
+      'a consumer with a name requires autoCommit: pass true if the loop finishes each record before it asks for the next, or false for batches and streams, and then call commit(record) for each finished record or batch',
     )
   }
   checkArgument(

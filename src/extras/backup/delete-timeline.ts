@@ -74,7 +74,7 @@ async function requireUnneeded(target: Target, catalogue: Catalogue, id: string)
   if (!catalogue.timelines.some(isOfCluster)) return
   // The plan reaches the second history only for partitions that a recovery has left out of the first.
   const unreadable = needed(
-    'the current one may still need its topic records; try again after a snapshot that follows the recovery of all partitions',
+    `the current one may still need its topic records, because its newest snapshot, ${base.snapshot}, was taken before all partitions had recovered; once "metastore status --check" passes, wait for the next scheduled snapshot (--backup-every, 24h by default), and try again. One from "snapshot save" does not count`,
   )
   const histories = [
     ...savedHistoriesOf(catalogue, current).slice(0, 1),

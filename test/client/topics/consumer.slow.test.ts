@@ -89,7 +89,9 @@ describe('without automatic commits', () => {
 })
 
 test('a consumer with a name must choose how it commits', () => {
-  expect(() => open({ name: 'undecided' })).toThrow('requires autoCommit: pass true if')
+  expect(() => open({ name: 'undecided' })).toThrow(
+    /requires autoCommit: pass true if .* or false .* then call commit\(record\)/,
+  )
 })
 
 test('with automatic commits, commit works as a callback', async () => {

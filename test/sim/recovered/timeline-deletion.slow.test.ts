@@ -15,7 +15,9 @@ test('a replaced timeline stays until the current one has all topic records', as
   for (const name of 'bc') cluster.wipeDisk(name)
   await site.bringBack('a')
   await cluster.advance(25_000)
-  await expect(deleteOldTimeline(cluster, id)).rejects.toThrow('still need its topic records')
+  await expect(deleteOldTimeline(cluster, id)).rejects.toThrow(
+    /still need its topic records.* snapshot, \S+\.db, .*--backup-every/,
+  )
   await site.bringBack('bc')
   await cluster.advance(45_000)
   await deleteOldTimeline(cluster, id)

@@ -1,5 +1,7 @@
-import { openTarget } from '../../../archive/target/index.js'
-import { configurationError } from '../../../base/errors/errors.js'
+import { isS3Url, openTarget } from '../../../archive/target/index.js'
+import { systemFileSystem } from '../../../base/disk/file-system.js'
+import { excerpt } from '../../../base/encoding/quoting.js'
+import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
 import { deleteTimeline, planDeletion } from '../../../extras/backup/delete-timeline.js'
 import { printPreview } from '../../output/dry-run.js'
@@ -17,7 +19,10 @@ export async function runDelete(
   const { operands, flags } = command
   const { timeline } = flags
   if (!timeline) throw configurationError('snapshot delete: --timeline is required')
-  const target = await openTarget(operands[0] ?? '', { keyFile: keyFileOf(flags, process) })
+  const [location = ''] = operands
+  if (!isS3Url(location) && !(await systemFileSystem.exists(location)))
+    throw new MetastoreError('backup-not-found', `${excerpt(location)}: no such directory`)
+  const target = await openTarget(location, { keyFile: keyFileOf(flags, process) })
   const run = async () => {
     const files = await planDeletion(target, timeline)
     const names = [...files.snapshots, `continuous/${timeline}-*`].join(', ')

@@ -1,13 +1,14 @@
 // Removes what a rehearsal has left in a member's backup and data directory, on an operator's word.
 
 import { join } from 'node:path'
-import { claimKey, readClaim, recoveredKey } from '../../../archive/format/index.js'
+import { claimKey, readAncestry, readClaim, recoveredKey } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { readWholeFile } from '../../../base/disk/file-system.js'
 import { recordFileName } from '../../../member/data-directory/entries.js'
 import type { DirectoryLocation } from '../../../member/data-directory/location.js'
 import { Markers } from '../../../member/data-directory/markers.js'
 import { readRecord } from '../../../member/data-directory/member-record.js'
+import { readUrls } from '../../backup/backup-urls.js'
 
 type Location = Omit<DirectoryLocation, 'disk'> & {
   readonly disk: Pick<DirectoryLocation['disk'], 'fileSystem'>
@@ -22,7 +23,7 @@ export interface Forgetting {
 
 /**
  * @param target is undefined for a member without a backup
- * @throws if neither the directory nor the backup records a recovery of this member's cluster
+ * @throws if neither the directory nor the backup records a recovery that replaces this member
  */
 export async function planForgetting(
   location: Location,
@@ -38,6 +39,11 @@ export async function planForgetting(
   const isMarked = (await target?.size(mark)) !== undefined
   if (!isStopped && !isMarked)
     throw new Error(`neither ${dataDirectory} nor its backup records a recovery of this cluster`)
+  if (!isStopped && target !== undefined && (await isOwnRecovery(location, target, mark))) {
+    throw new Error(
+      'there is nothing to accept: this member belongs to the recovered cluster that its backup records',
+    )
+  }
   const isClaimed = target !== undefined && (await readClaim(target))?.clusterId === clusterId
   const keys = [...(isClaimed ? [claimKey] : []), ...(isMarked ? [mark] : [])]
   return {
@@ -50,6 +56,12 @@ export async function planForgetting(
       await markers.clear(...kinds)
     },
   }
+}
+
+/** The store may be in use, so this relies on the fork that the member has noted beside its backup URL. */
+async function isOwnRecovery({ disk, dataDirectory }: Location, target: Target, mark: string) {
+  const forkId = (await readUrls(disk.fileSystem, dataDirectory))?.holder.forkId
+  return Boolean(forkId) && (await readAncestry(target, mark)).at(-1)?.id === forkId
 }
 
 async function readOwner({ disk, dataDirectory, walDirectory, engine }: Location) {

@@ -63,6 +63,17 @@ test('snapshot delete shows an old timeline, asks, and deletes nothing else', as
   expect((await run(`${deletion} --yes`)).err).toContain('has no timeline')
 })
 
+test('snapshot delete names a directory that does not exist', async () => {
+  const { run } = await onDisk(new SampleArchive())
+  expect((await run(`${deletion} --yes`)).err).toContain('backup: no such directory')
+})
+
+test('accept without a problem lists those that it takes', async () => {
+  const [, known] = /use one of (.*)/.exec((await runLine('accept other', {})).err)
+  const { err } = await runLine('accept', {})
+  for (const name of known.split(', ')) expect(err).toContain(name)
+})
+
 test('snapshot delete keeps a timeline that becomes current while it asks', async () => {
   const { run, list, target } = await onDisk((await twoTimelines()).archive)
   const before = await list()
