@@ -1,5 +1,5 @@
-import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
 import { restoreFromFile } from '../../../src/extras/backup/restore/restore-file.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restored-revision.js'
 import type { SimulatedBucket } from '../world/bucket.js'
 import { configurationOf, type SimulatedMachine } from '../world/machine.js'
 

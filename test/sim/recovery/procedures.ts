@@ -1,6 +1,6 @@
 // The manual's procedures other than a single `recover`. Each does nothing where an operator would not attempt it.
 
-import { defaultRaise } from '../../../src/extras/backup/restore/restore.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restored-revision.js'
 import { runFileRestore } from '../archive/restore-command.js'
 import { dataDirectory } from '../world/machine.js'
 import { readyz } from '../world/readyz.js'

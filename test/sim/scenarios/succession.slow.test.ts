@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { currentKey } from '../../../src/archive/format/index.js'
-import { defaultRaise, restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
+import { restoreDataDirectory } from '../../../src/extras/backup/restore/restore.js'
+import { defaultRaise } from '../../../src/extras/backup/restore/restored-revision.js'
 import { type RecoveryRequest, recover } from '../../../src/extras/recovery/recover/recover.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'

@@ -7,7 +7,7 @@ import { type Problem, problem } from '../../../domain/problems/kinds.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import { startedVotersOf } from '../../../member/decide/find-members.js'
-import { defaultRaise } from '../restore/restore.js'
+import { defaultRaise } from '../restore/restored-revision.js'
 import {
   type BackupView,
   describeVoters,

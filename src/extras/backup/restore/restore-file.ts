@@ -18,14 +18,9 @@ import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { readRaisedStarts } from './raised-starts.js'
-import {
-  defaultRaise,
-  type Restored,
-  type RestoreOptions,
-  restoreDataDirectory,
-} from './restore.js'
+import { type Restored, type RestoreOptions, restoreDataDirectory } from './restore.js'
 import { type ParentOptions, recordParent } from './restore-parent.js'
-import { raiseByToken, revisionByClock } from './restored-revision.js'
+import { defaultRaise, raiseByToken, revisionByClock } from './restored-revision.js'
 
 export interface RestoredFile extends Restored {
   readonly warnings: readonly string[]

@@ -7,7 +7,8 @@ import {
 } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import { defaultRaise, type Restored } from './restore.js'
+import type { Restored } from './restore.js'
+import { defaultRaise } from './restored-revision.js'
 
 export interface ParentOptions {
   readonly target: Target

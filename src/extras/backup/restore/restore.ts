@@ -54,9 +54,6 @@ import {
 } from './restore-topics.js'
 import { explainSpace } from './space-error.js'
 
-/** More revisions than a cluster gives out between its backup and its loss. */
-export const defaultRaise = 1_000_000_000
-
 /**
  * Opens a snapshot and passes it to `work`.
  * @throws MetastoreError naming the file: `configuration-invalid` if it is unreadable,

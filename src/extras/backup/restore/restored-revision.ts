@@ -1,7 +1,9 @@
 // Sets apart the revisions of restores that cannot see each other. It is pure.
 
 import { crc32 } from '../../../base/encoding/crc32.js'
-import { defaultRaise } from './restore.js'
+
+/** More revisions than a cluster gives out between its backup and its loss. */
+export const defaultRaise = 1_000_000_000
 
 const epoch = { revision: 0, dateMs: Date.UTC(2020, 0, 1) }
 /** More than a cluster averages between two recoveries. */

@@ -2,7 +2,7 @@
 
 import type { History, Position } from '../../../archive/format/index.js'
 import { isMajority } from '../../../base/majority.js'
-import { defaultRaise } from '../../backup/restore/restore.js'
+import { defaultRaise } from '../../backup/restore/restored-revision.js'
 import { hasWritesOf, isSameHistory } from '../ancestry/compare.js'
 import { mayBeRecoveredSince, mayOverlap } from '../ancestry/infer.js'
 import { copiesOf, isLeftBehind, openClaim, unreadPeers } from './copies.js'
