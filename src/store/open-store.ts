@@ -121,7 +121,7 @@ export interface OpenStoreOptions {
    * Whether peers are unauthenticated. If so, and authentication is enabled, a replacement must
    * keep the old peer URLs. Defaults to false.
    */
-  readonly hasOpenPeerPort?: boolean | undefined
+  readonly acceptsAnonymousPeers?: boolean | undefined
   /** For persistent engines only. By default, the index is rebuilt from all rows at startup. */
   readonly indexSaving?: IndexSaving | undefined
   /** The memory for an {@link AppliedLog}. By default, there is none. */
@@ -421,7 +421,7 @@ function openCluster(
   node.onForwardedRequest(async (request, signal) => {
     const forwarded = ForwardedRequest.decode(request)
     const { memberChange } = forwarded
-    if (options.hasOpenPeerPort && memberChange?.add?.replaces) {
+    if (options.acceptsAnonymousPeers && memberChange?.add?.replaces) {
       await node.readIndex({ signal })
       if (state.keyValues.auth.isEnabled) requireRecordedUrls(members.list(), memberChange.add)
     }

@@ -16,7 +16,7 @@ import {
 import { entriesLostError } from '../errors.js'
 import type { MemberSpace } from '../install/open-space.js'
 import type { LostWrites } from '../peers/lost-writes.js'
-import { hasOpenPeerPort } from '../peers/peer-connections.js'
+import { acceptsAnonymousPeers } from '../peers/peer-connections.js'
 import type { PeerHost } from '../peers/peer-host.js'
 import type { PeerRejections } from '../peers/peer-rejections.js'
 import { ClusterLog } from '../report/cluster-log.js'
@@ -85,7 +85,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     tokenTtlMs: configuration.authTokenTtlMs,
     jsonWebTokens,
     staticMembers: identity.initialMembers,
-    hasOpenPeerPort: hasOpenPeerPort(configuration),
+    acceptsAnonymousPeers: acceptsAnonymousPeers(configuration),
     appliedLogBytes: options.appliedLogBytes,
     forceNewCluster:
       (configuration.forceNewCluster || isSeeding) &&

@@ -97,7 +97,10 @@ export async function listenForPeers(
 }
 
 /** Whether some peer listener accepts connections without a verified certificate. */
-export function hasOpenPeerPort({ peerTls, listenPeerUrls = [] }: MemberConfiguration): boolean {
+export function acceptsAnonymousPeers({
+  peerTls,
+  listenPeerUrls = [],
+}: MemberConfiguration): boolean {
   if (peerTls === undefined || !peerTls.clients.isRequired) return true
   return listenPeerUrls.some(({ isSecure }) => !isSecure)
 }

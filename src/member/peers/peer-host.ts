@@ -20,7 +20,7 @@ import type { PeerConnections } from '../environment.js'
 import type { IdentifiedStartup } from '../startup.js'
 import { createsCluster, startsEmpty } from '../startup.js'
 import {
-  hasOpenPeerPort,
+  acceptsAnonymousPeers,
   listenForPeers,
   openPeers,
   quorumNeedsOldLinks,
@@ -146,7 +146,7 @@ export class PeerHost {
     const { configuration } = this.#options
     await listenForPeers(this.#options, this.#network)
     // Authentication can be enabled at any time, so the warning does not depend on it.
-    if (hasOpenPeerPort(configuration)) {
+    if (acceptsAnonymousPeers(configuration)) {
       const warning =
         'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall'
       this.#logger.warn(warning)
@@ -315,7 +315,7 @@ class KnownMembers {
   isUntrusted(id: bigint): boolean {
     if (this.all.some((member) => member.id === id)) return false
     return (
-      hasOpenPeerPort(this.#options.configuration) &&
+      acceptsAnonymousPeers(this.#options.configuration) &&
       this.history?.auth.status(asProgram).enabled === true
     )
   }
@@ -358,7 +358,7 @@ class KnownMembers {
     if (mayBeRemoved && !isListed)
       return this.#options.extras.readmit(this.#options, store, request)
     // The leader checks too, but it may have other TLS settings.
-    if (hasOpenPeerPort(this.#options.configuration))
+    if (acceptsAnonymousPeers(this.#options.configuration))
       await store.checkAnonymousReplacement(replaces, peerUrls)
     return (await store.cluster.replaceMember(replaces, peerUrls, silentMs, membershipId)).member
       ?.id

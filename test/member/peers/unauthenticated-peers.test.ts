@@ -3,7 +3,7 @@ import { systemClock } from '../../../src/base/time/clock.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
 import { ClusterDescriber } from '../../../src/consensus/peers/index.js'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
-import { hasOpenPeerPort } from '../../../src/member/peers/peer-connections.js'
+import { acceptsAnonymousPeers } from '../../../src/member/peers/peer-connections.js'
 import { processGroupId } from '../../../src/member/peers/peer-host.js'
 import { AuthUserAddRequest, ForwardedRequest, ProcessRequest } from '../../../src/wire/index.js'
 import { never, TestPeer } from '../../consensus/peers/test-peer.js'
@@ -34,7 +34,7 @@ async function clusterWithLostMember(options: ClusterOptions, hasAuth: boolean) 
 }
 
 test('the leader accepts a replacement only at the recorded URL, until the member is updated', async () => {
-  const made = await clusterWithLostMember({ hasOpenPeerPort: true }, true)
+  const made = await clusterWithLostMember({ acceptsAnonymousPeers: true }, true)
   await using cluster = made.cluster
   const { leader, id, peerUrls, replace } = made
   for (const urls of [moved, [...peerUrls, ...moved]]) {
@@ -49,8 +49,8 @@ test('the leader accepts a replacement only at the recorded URL, until the membe
 test.each([
   ['peers have certificates', false, true],
   ['authentication is disabled', true, false],
-])('a replacement may move if %s', async (_, hasOpenPeerPort, hasAuth) => {
-  const { cluster, replace } = await clusterWithLostMember({ hasOpenPeerPort }, hasAuth)
+])('a replacement may move if %s', async (_, acceptsAnonymousPeers, hasAuth) => {
+  const { cluster, replace } = await clusterWithLostMember({ acceptsAnonymousPeers }, hasAuth)
   await using _cluster = cluster
   expect((await replace(moved)).member?.peerUrls).toEqual(moved)
 })
@@ -104,5 +104,5 @@ test.each([
   const words = ['--listen-peer-urls', urls, '--initial-advertise-peer-urls', urls, ...flags]
   const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
   if (invocation.kind !== 'serve') throw new Error('nothing to serve')
-  expect(hasOpenPeerPort(invocation.configuration)).toBe(isOpen)
+  expect(acceptsAnonymousPeers(invocation.configuration)).toBe(isOpen)
 })

@@ -3,7 +3,7 @@
 import { asProgram } from '../../../base/caller.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { isAt } from '../../../base/network/peer-address.js'
-import { hasOpenPeerPort } from '../../../member/peers/peer-connections.js'
+import { acceptsAnonymousPeers } from '../../../member/peers/peer-connections.js'
 import type { PeerExtras } from '../../../member/peers/peer-extras.js'
 import type { ConnectedStartup } from '../../../member/startup.js'
 import type { ReplicatedStore } from '../../../store/index.js'
@@ -56,7 +56,7 @@ export async function readmit(
     peerUrls.every((url) => each.peerUrls.includes(url)),
   )
   const add = () => {
-    if (!isKnown && hasOpenPeerPort(configuration) && store.auth.status(asProgram).enabled) {
+    if (!isKnown && acceptsAnonymousPeers(configuration) && store.auth.status(asProgram).enabled) {
       throw new MetastoreError('permission-denied', needsMemberAdd)
     }
     return store.cluster.readmitMember(peerUrls, membershipId)
