@@ -1,5 +1,6 @@
 const entry = '[entry](command-line.md#json-output)'
-const changes = '`changes`, each with the `key` and `value` `before` and `after`'
+const masked = 'A [secret](command-line.md#secrets) has `masked` instead of a `value`'
+const changes = `\`changes\`, each with the \`key\` and \`value\` \`before\` and \`after\`. ${masked}`
 const reverted = `the numbers \`added\`, \`changed\` and \`deleted\`, \`dryRun\`, the \`revision\` written, the \`skipped\` keys of clients, and the previewed ${changes}`
 const memberFiles = '`name`, `path`, `clientUrl`, `peerUrl` and `metricsUrl`'
 const member = '`id`, `name`, `role` (`voter` or `learner`), `peerUrls` and `clientUrls`'
@@ -19,7 +20,7 @@ export const jsonFields: Readonly<Record<string, string>> = {
   ls: `an array with an ${entry} for each key`,
   watch: `one ${entry} per line, with a \`type\``,
   history: `an array with an ${entry} for each change. It also has \`type\` and \`kind\`, and \`time\` (UTC), \`author\`, \`address\` and \`reason\` if known`,
-  diff: `an array of objects with the ${entry} \`before\` and \`after\``,
+  diff: `an array of objects with the ${entry} \`before\` and \`after\`. ${masked}`,
   undo: `\`undoneRevision\`, the keys that changed later as \`conflicts\`, ${reverted}`,
   rollback: `\`targetRevision\`, ${reverted}`,
   export:

@@ -1,10 +1,9 @@
-import { fromByteString } from '../../base/encoding/bytes.js'
 import { escapeControls, quote } from '../../base/encoding/quoting.js'
 import { isNamedLikeOffsets, isRecordKey } from '../../domain/keys/client-keys.js'
 import { type ByteString, type Change, toText } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
-import { dataField, keyField } from './key-output.js'
 import { counted, drained, printLine } from './printing.js'
+import type { SecretScreen } from './secret-screen.js'
 
 const colors: Record<string, number> = { '+': 32, '~': 33, '-': 31 }
 /** How much of their common start two long values keep. */
@@ -27,23 +26,18 @@ export async function printDiff(
 export async function printJsonWithChanges(
   result: object,
   changes: readonly Change[],
+  secrets: SecretScreen,
   { stdout }: Pick<CommandProcess, 'stdout'>,
 ): Promise<void> {
   printLine(stdout, JSON.stringify({ ...result, changes: [] }).slice(0, -']}'.length))
-  for (const [index, { key, before, after }] of changes.entries()) {
-    const entryOf = (value: ByteString) => ({
-      ...keyField(key),
-      ...dataField('value', fromByteString(value)),
-    })
-    const json = JSON.stringify({
-      before: before && entryOf(before.value),
-      after: after === undefined ? undefined : entryOf(after),
-    })
+  for (const [index, change] of changes.entries()) {
+    const json = JSON.stringify(secrets.jsonOf(change))
     printLine(stdout, index < changes.length - 1 ? `${json},` : json)
     await drained(stdout)
   }
   printLine(stdout, ']}')
   await drained(stdout)
+  secrets.printHint()
 }
 
 /** Returns a line such as `~ app/port = "80" -> "8080"`, which is safe for a terminal. */

@@ -1,29 +1,37 @@
-import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
+import { fromByteString } from '../../base/encoding/bytes.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { maskDiff } from '../../domain/keys/secrets.js'
-import type { Change } from '../../transfer/index.js'
-import { KeyValue } from '../../wire/index.js'
+import type { ByteString, Change } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
+import { dataField, keyField } from './key-output.js'
 import { printProblem } from './printing.js'
 
-type SecretFlags = Readonly<Record<'show-secrets' | 'mask-secrets' | 'json', boolean>>
+type SecretFlags = Readonly<Record<'show-secrets' | 'mask-secrets', boolean>>
 
-/** Masks secrets in printed changes: by default in text on a terminal, and always with `--mask-secrets`. */
+/** The JSON of a key before and after a change. Undefined means that the key does not exist. */
+interface JsonChange {
+  readonly before: object | undefined
+  readonly after: object | undefined
+}
+
+/** Masks secrets in printed changes, unless `--show-secrets` is given. */
 export class SecretScreen {
   readonly #stderr: CommandProcess['stderr']
   readonly #isActive: boolean
   readonly #isRequested: boolean
   #hasMasked = false
 
-  /** @throws MetastoreError `configuration-invalid` */
-  constructor(flags: SecretFlags, { stdout, stderr }: CommandProcess) {
+  /**
+   * @param isDataSource Whether the output exists to deliver values, so that only `--mask-secrets` masks it.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  constructor(flags: SecretFlags, { stderr }: CommandProcess, isDataSource = false) {
     this.#isRequested = flags['mask-secrets']
     if (this.#isRequested && flags['show-secrets']) {
       throw configurationError('choose either --mask-secrets or --show-secrets')
     }
     this.#stderr = stderr
-    this.#isActive =
-      this.#isRequested || (stdout.isTTY === true && !flags.json && !flags['show-secrets'])
+    this.#isActive = this.#isRequested || !(isDataSource || flags['show-secrets'])
   }
 
   mask(change: Change): Change {
@@ -34,15 +42,22 @@ export class SecretScreen {
     return { key, before: before && { ...before, value: masked.before ?? '' }, after: masked.after }
   }
 
-  /** Marks the secrets that differ from those in `previous`. */
-  maskStored(kv: KeyValue, previous?: KeyValue): KeyValue {
-    if (!this.#isActive) return kv
-    const pair = { before: previous && toByteString(previous.value), after: toByteString(kv.value) }
-    const masked = maskDiff(toByteString(kv.key), pair)?.after
-    if (masked === undefined) return kv
-    const { key, createRevision, modRevision, version, lease } = kv
-    const value = fromByteString(masked)
-    return KeyValue.of({ key, value, createRevision, modRevision, version, lease })
+  /** A value with a secret is left out, because a script could store the mask, unless it asked for one. */
+  jsonOf(change: Change): JsonChange {
+    const masked = this.mask(change)
+    const entryOf = (real: ByteString | undefined, shown: ByteString | undefined) => {
+      if (shown === undefined) return undefined
+      const isMasked = shown !== real
+      return {
+        ...keyField(change.key),
+        ...((!isMasked || this.#isRequested) && dataField('value', fromByteString(shown))),
+        ...(isMasked && { masked: true }),
+      }
+    }
+    return {
+      before: entryOf(change.before?.value, masked.before?.value),
+      after: entryOf(change.after, masked.after),
+    }
   }
 
   /** Says how to reveal the secrets, if any were masked. */

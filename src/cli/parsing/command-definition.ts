@@ -60,11 +60,11 @@ export const expandFlag = flag(
 )
 export const maskSecretsFlag = flag(
   '--mask-secrets',
-  'Mask passwords, tokens and private keys also in a pipe, such as a CI log, and in JSON',
+  'In JSON, print values with ******** in place of their secrets',
 )
 export const showSecretsFlag = flag(
   '--show-secrets',
-  'Do not mask passwords, tokens and private keys on a terminal',
+  'Do not mask passwords, tokens and private keys',
 )
 export const reasonFlag = flag('--reason <text>', 'Reason to record in the history; at most 1 KiB')
 export const atFlag = flag(

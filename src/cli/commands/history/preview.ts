@@ -49,9 +49,8 @@ export class Preview {
 
   async add(change: Change): Promise<void> {
     this.count.add([change])
-    const masked = this.#secrets.mask(change)
-    if (this.#flags.json) this.#changes.push(masked)
-    else await printDiff([masked], this.#process)
+    if (this.#flags.json) this.#changes.push(change)
+    else await printDiff([this.#secrets.mask(change)], this.#process)
   }
 
   /** Adds a key that is left to its client. */
@@ -102,6 +101,6 @@ export class Preview {
       dryRun,
       skipped: this.#skipped.map((key) => keyField(key)),
     }
-    return printJsonWithChanges(result, this.#changes, this.#process)
+    return printJsonWithChanges(result, this.#changes, this.#secrets, this.#process)
   }
 }

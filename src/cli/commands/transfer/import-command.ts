@@ -235,7 +235,6 @@ class ImportRun {
     const dryRun = this.#flags['dry-run']
     this.progress.clear()
     const count = new ChangeCount().add(changes)
-    const masked = () => changes.map((change) => this.#secrets.mask(change))
     if (this.#flags.json) {
       const skipped = plan.skipped.map(keyField)
       const result = {
@@ -246,13 +245,16 @@ class ImportRun {
         ...(skipped.length > 0 && { skipped }),
       }
       // Only a dry run shows values, as in the text form: they may be secrets.
-      if (dryRun) return printJsonWithChanges(result, masked(), this.#process)
+      if (dryRun) return printJsonWithChanges(result, changes, this.#secrets, this.#process)
       printLine(stdout, JSON.stringify(result))
       return drained(stdout)
     }
     let summary = `${count}, ${plan.unchanged} unchanged`
     if (dryRun) {
-      await printDiff(masked(), this.#process)
+      await printDiff(
+        changes.map((change) => this.#secrets.mask(change)),
+        this.#process,
+      )
       for (const key of plan.skipped) {
         printLine(stdout, describeSkipped(key))
         await drained(stdout)

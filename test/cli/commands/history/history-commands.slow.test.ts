@@ -227,33 +227,58 @@ test('history lists all changes of a large revision', async () => {
   expect(await json('history big/ --prefix --limit 1500')).toEqual(changes.slice(0, 1500))
 })
 
-test('previews mask secrets on a terminal or on request', async () => {
+test('previews and the history mask secrets, in a pipe too', async () => {
   const { run } = await start()
   await run('put a/password hush1')
   await run('put a/password hush2')
   const changed = '~ a/password = "********" -> "******** (changed)"'
+  const pipe = { read: () => 'password=hush3' }
   for (const [words, line] of [
     ['history a/password', 'put a/password = "********"'],
     ['diff a/ --since 7', changed],
+    ['undo 8 --dry-run', changed],
     ['rollback a/ --to 7 --dry-run', changed],
     ['import - --prefix a/ --dry-run', changed],
   ] as const) {
-    const terminal = { isTTY: true, read: () => 'password=hush3' }
-    const { out, err } = await run(words, terminal)
-    expect(out).toContain(line)
-    expect(out).not.toContain('hush')
-    expect(err).toContain('--show-secrets')
-    const piped = await run(words, { read: terminal.read })
-    expect(piped.out).toContain('hush2')
-    expect(await run(`${words} --show-secrets`, terminal)).toEqual(piped)
-    expect((await run(`${words} --json`, terminal)).out).toContain('hush2')
-    expect((await run(`${words} --mask-secrets`, { read: terminal.read })).out).toBe(
-      out.replace(/\p{Cc}\[\d+m/gu, ''),
-    )
-    const json = (await run(`${words} --mask-secrets --json`, { read: terminal.read })).out
-    expect(json).toContain('********')
+    const piped = await run(words, pipe)
+    expect(piped.out).toContain(line)
+    expect(piped.out).not.toContain('hush')
+    expect(piped.err).toContain('--show-secrets')
+    expect(await run(words, { ...pipe, isTTY: true })).toEqual(piped)
+    expect((await run(`${words} --mask-secrets`, pipe)).out).toBe(piped.out)
+    for (const flags of ['--show-secrets', '--show-secrets --json']) {
+      const { out, err } = await run(`${words} ${flags}`, pipe)
+      expect(out).toContain('hush2')
+      expect(out + err).not.toContain('masked')
+    }
+    const json = (await run(`${words} --mask-secrets --json`, pipe)).out
+    expect(json).toContain('"value":"********","masked":true')
     expect(json).not.toContain('hush')
   }
+})
+
+test('by default, JSON has the real value or none', async () => {
+  const { run, json } = await start()
+  const [plain, secret] = ['pg://db', 'pg://app:hush@db']
+  await run(`put a/url ${plain}`)
+  await run(`put a/url ${secret}`)
+  const shown = '{"key":"a/url","value":"pg://db"'
+  for (const words of [
+    'diff a/ --since 7',
+    'undo 8 --dry-run',
+    'import - --prefix a/ --dry-run',
+    'rollback a/ --to 7 --yes',
+  ]) {
+    const { out, err } = await run(`${words} --json`, { read: () => `url=${plain}` })
+    expect(out).toContain(shown)
+    expect(out.match(/"masked"/g)).toHaveLength(1)
+    expect(out).toContain('{"key":"a/url","masked":true')
+    expect(out).not.toMatch(/hush|\*/)
+    expect(err.match(/--show-secrets/g)).toHaveLength(1)
+  }
+  expect((await json('history a/url')).map(({ value }) => value)).toEqual([plain, secret, plain])
+  await run('undo 9 --yes')
+  expect((await run('get a/url')).out).toBe(secret)
 })
 
 test('keys, values and reasons stay text', async () => {
