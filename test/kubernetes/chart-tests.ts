@@ -107,9 +107,9 @@ function releaseTests(): void {
       [{ replicas: 5 }, 'replicas is 5, but this cluster has 3 members'],
       [{ storage: { size: '16Gi' } }, 'storage has changed'],
       [{ tls: { certManager: true } }, 'tls.certManager has changed'],
-      [{ backup: { claimName: 'local' } }, 'local is not ReadWriteMany'],
-      [{ backup: { claimName: 'backup' } }, 'backup does not exist'],
-      [{ backup: { url: 's3://bucket', secretName: 's3' } }, 's3 does not exist'],
+      [{ backup: { ...values.backup, claimName: 'local' } }, 'local is not ReadWriteMany'],
+      [{ backup: { ...values.backup, claimName: 'backup' } }, 'backup does not exist'],
+      [{ backup: { url: 's3://bucket', secretName: 's3', plaintext: true } }, 's3 does not exist'],
       [{ backup: { ...values.backup, keySecretName: 'key' } }, 'no Secret key'],
       [{ backup: { ...values.backup, keySecretName: 'metastore-tls' } }, 'with a backup.key'],
     ] as const) {
@@ -147,9 +147,12 @@ function upgradeTests(): void {
       code: 0,
     })
     const [{ metadata, spec }, oldServices] = [await installed(), await services()]
-    expect((await reuse({ fullnameOverride: 'db' })).output).toContain('first cannot be renamed')
+    expect((await reuse({})).output).toContain('set backup.plaintext=true')
+    const choice = { backup: { plaintext: true } }
+    const renamed = await reuse({ ...choice, fullnameOverride: 'db' })
+    expect(renamed.output).toContain('first cannot be renamed')
 
-    expect(await reuse({})).toMatchObject({ code: 0 })
+    expect(await reuse(choice)).toMatchObject({ code: 0 })
     const pod = spec.template.spec
     pod.containers[0].env = expect.arrayContaining(pod.containers[0].env)
     pod.containers[0].readinessProbe.initialDelaySeconds = 35

@@ -32,6 +32,9 @@ test.for([
   [{ backup: { url: 's3://bucket', claimName: 'backups' } }, 'choose one'],
   [{ backup: { secretName: 's3' } }, 'without backup.url'],
   [{ backup: { keySecretName: 'key' } }, 'without a backup'],
+  [{ backup: { url: 's3://bucket' } }, 'set backup.plaintext=true'],
+  [{ backup: { claimName: 'backups' } }, 'set backup.keySecretName'],
+  [{ backup: { url: 's3://bucket', keySecretName: 'key', plaintext: true } }, 'choose one'],
   [{ tls: { extraHosts: ['db.example.com'] } }, 'needs tls.certManager'],
   [{ extraArgs: ['--data-dir=/tmp'] }, '--data-dir, which the chart sets'],
   [{ extraArgs: ['--config-file=/tls/metastore.yaml'] }, 'would replace all'],
@@ -61,7 +64,7 @@ test('a release name that no Service can have is rejected', async () => {
 })
 
 test("the simulator's scenarios use the chart's flags", async () => {
-  const objects = await render({ replicas: 1, backup: { url: bucketUrl } })
+  const objects = await render({ replicas: 1, backup: { url: bucketUrl, plaintext: true } })
   const [{ args }] = ofKind(objects, 'StatefulSet').spec.template.spec.containers
   const domain = 'metastore-members.apps.svc'
   const list = `metastore-0=https://metastore-0.${domain}:2380`
@@ -78,7 +81,7 @@ test('values reach the pod unchanged', async () => {
     tolerations: [{ operator: 'Exists' }],
   }
   const backup = { url: 's3://bucket/a: #b', secretName: '123' }
-  const extraArgs = ['--cors=*']
+  const extraArgs = ['--cors=*', '--backup-key-file=/own/backup.key']
   const values = { ...placement, backup, extraArgs, replicas: 5, historyRetention: 0, cpu: 2 }
   const { spec } = ofKind(await render(values, { release: 'no' }), 'StatefulSet').spec.template
   expect(spec).toMatchObject(placement)

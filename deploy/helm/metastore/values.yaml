@@ -31,7 +31,8 @@ tls:
   # With cert-manager, further DNS names by which clients connect.
   extraHosts: []
 
-# Continuous backup, with an automatic restore if all volumes are lost. Set either url or claimName.
+# Continuous backup, with an automatic restore if all volumes are lost. Set either url or claimName,
+# and either keySecretName or plaintext.
 backup:
   # s3://bucket/prefix
   url: ""
@@ -42,6 +43,8 @@ backup:
   # A Secret whose backup.key, an age identity file, encrypts the backup. If you lose that key, you lose the backup.
   # For an existing cluster, also set a new url or claimName: see docs/operations/encrypted-backups.md.
   keySecretName: ""
+  # Back up without a key. Anyone who can read the backup can then read every secret.
+  plaintext: false
 
 # Makes each new pod wait for `metastore recover` instead of starting its member. Running pods are not affected.
 # See docs/operations/recover.md.

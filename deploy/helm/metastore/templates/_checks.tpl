@@ -26,6 +26,13 @@
     {{- if and .keySecretName (not (or .url .claimName)) }}
       {{- fail "backup.keySecretName is set without a backup: set backup.url or backup.claimName" }}
     {{- end }}
+    {{- if and .keySecretName .plaintext }}
+      {{- fail "backup.keySecretName and backup.plaintext are both set: choose one" }}
+    {{- end }}
+    {{- $hasOwnKey := regexMatch "(^| )--backup-key-file[= ]" (join " " $.Values.extraArgs) }}
+    {{- if and (or .url .claimName) (not (or .keySecretName .plaintext $hasOwnKey)) }}
+      {{- fail "the backup has no key. To keep an existing release's backup as it is, unencrypted, set backup.plaintext=true. For a new backup, set backup.keySecretName: see Install in docs/operations/kubernetes.md" }}
+    {{- end }}
     {{- if and .secretName (not .url) }}
       {{- fail "backup.secretName is set without backup.url: set it to s3://bucket/prefix" }}
     {{- end }}
