@@ -41,7 +41,7 @@ export const includeRecordsFlag = flag(
 
 export const backupKeyFlag = flag(
   '--backup-key-file <path>',
-  'age identity file for an encrypted backup, or "" for an unencrypted one (default: the member\'s setting, or $METASTORE_BACKUP_KEY_FILE)',
+  'age identity file for an encrypted backup, or "none" for an unencrypted one (default: the member\'s setting, or $METASTORE_BACKUP_KEY_FILE)',
 )
 export const prefixFlag = flag('--prefix', 'Select all keys that start with the given key')
 export const ignoredPrefixFlag = flag('--prefix', 'Has no effect').hideHelp()

@@ -116,7 +116,7 @@ async function requireOwnOrEmpty(
   options: TargetOptions,
 ): Promise<string | undefined> {
   const unencrypted = keyError(
-    `${raw.locate()} holds unencrypted backups; use a new backup URL for encrypted ones, or use these without a key (--backup-key-file "")`,
+    `${raw.locate()} holds unencrypted backups; use a new backup URL for encrypted ones, or use these without a key (--backup-key-file none)`,
   )
   if ((await raw.list(plainOwners, options)).length > 0) throw unencrypted
   let objection: MetastoreError | undefined

@@ -20,7 +20,6 @@ export function isSourceKey(
   from: RecoveryRequest['from'],
   own: BackupConfiguration | undefined,
 ): boolean {
-  if (flags['backup-key-file'] === '') return true
   if (typeof from !== 'object') return false
   if (own === undefined || own.keyFile !== undefined) return true
   return flags['backup-directory'] === undefined && !isOwnBackup(from, own)

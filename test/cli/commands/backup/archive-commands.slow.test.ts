@@ -136,7 +136,7 @@ test.each([
   ['--from a --to 15m --timeline 1 --name b', '--from a --to 15m --timeline 1 --name b'],
   ['--from a --bump-revision 0 --json --dry-run', '--from a --dry-run'],
   ['--from backup', '--from ./backup'],
-  ['--from a --backup-key-file=', "--from a --backup-key-file ''"],
+  ['--from a --backup-key-file=none', '--from a --backup-key-file none'],
   ['file.db --to 3', '--from BACKUP_URL --to 3'],
 ])('snapshot restore %s names the matching recover command', async (given, matching) => {
   const { code, err } = await runLine(`snapshot restore ${given}`, {})

@@ -158,9 +158,9 @@ test('a member whose own key does not open its backup is not ready until it does
 
 test.each(archiveReaders)('%s reads plaintext with admin/env only if told to', async (line) => {
   await writeArchive('archive')
-  expect(await run(line, admin())).toMatchObject(fails('--backup-key-file ""'))
-  // The trailing space makes an empty word.
-  expect(await run(`${line} --backup-key-file `, admin())).toMatchObject({ code: 0, err: '' })
+  expect(await run(line, admin())).toMatchObject(fails('--backup-key-file none'))
+  expect((await run(`${line} --backup-key-file=`, admin())).err).toContain('key-file is empty')
+  expect(await run(`${line} --backup-key-file none`, admin())).toMatchObject({ code: 0, err: '' })
 })
 
 test.each(fileReaders)('%s reads plaintext with admin/env, and warns once', async (line) => {
@@ -184,7 +184,7 @@ test("the member's settings come before admin/env, and the flag is for the named
   for (const line of [
     'recover',
     'recover --backup-key-file @old.key',
-    'recover --from @plain --backup-key-file=',
+    'recover --from @plain --backup-key-file=none',
   ]) {
     expect(await member(line)).toMatchObject({ ...prints('Plan: recover'), err: '' })
   }
@@ -223,8 +223,25 @@ test('save encrypts the snapshot and its records, and writes no plaintext on the
   expect(await run('snapshot status @cut.db', admin('new.key'))).toMatchObject(fails('damaged'))
 
   await server.client.topics.delete('orders')
-  expect((await run(`${save} --backup-key-file=`, admin())).err).toContain('removed')
+  expect((await run(`${save} --backup-key-file=none`, admin())).err).toContain('removed')
   expect(await run('snapshot status @a.db')).toMatchObject(prints('checksum: valid'))
+})
+
+test('save writes nothing if its key file is empty, unless another setting names one', async () => {
+  await using server = await createMetastore()
+  const save = `snapshot save @a.db --endpoints ${server.endpoints}`
+  const before = await readdir(root)
+  for (const [origin, flag, env] of [
+    ['--backup-key-file', ' --backup-key-file=', admin()],
+    ['METASTORE_BACKUP_KEY_FILE', '', { METASTORE_BACKUP_KEY_FILE: '' }],
+    ['ETCD_BACKUP_KEY_FILE', '', { METASTORE_BACKUP_KEY_FILE: '', ETCD_BACKUP_KEY_FILE: '' }],
+  ] as const) {
+    const err = expect.stringContaining(`${origin} is empty`)
+    expect(await run(save + flag, env)).toMatchObject({ code: 2, err })
+  }
+  expect(await readdir(root)).toEqual(before)
+  const env = { ...admin(), ETCD_BACKUP_KEY_FILE: '' }
+  expect(await run(save, env)).toMatchObject(prints('encrypted with key'))
 })
 
 test('save does not mix modes or keys in an archive', async () => {
@@ -241,7 +258,7 @@ test('save does not mix modes or keys in an archive', async () => {
   expect(await readdir(root, { recursive: true })).toEqual(before)
   expect(await save('@archive/a.db --json', admin('both.key'))).toMatchObject(prints(oldId))
   expect(await run('snapshot status @archive/a.db', admin())).toMatchObject({ code: 0 })
-  expect(await save('@plain/a.db --backup-key-file=', admin())).toMatchObject(prints('saved'))
+  expect(await save('@plain/a.db --backup-key-file=none', admin())).toMatchObject(prints('saved'))
 })
 
 test('--verify shows when scheduled backups no longer need the old key', async () => {
