@@ -29,7 +29,7 @@ test('three programs form a secure cluster that grows a topic and survives a los
   const project = await emptyProject()
   onTestFinished(() => project.remove())
   await project.run('npm', 'install', '--prefer-offline', inject('tarball'))
-  const cluster = await createCluster(['a', 'b', 'c'], { isEncrypted: true })
+  const cluster = await createCluster(['a', 'b', 'c'], {})
   mkdirSync(cluster.backupUrl, { recursive: true })
   project.add('cluster')
   writeFileSync(join(project.path, 'member.mjs'), guideExample(cluster))

@@ -42,15 +42,7 @@ test.each(nodeVersions)('on Node %s, every library loads, and encryption works',
   const command = 'node_modules/.bin/metastore'
   const metastore = (...args: string[]) => project.runOn(node, command, ...args)
   const [file, key] = [`${node}.db`, `--backup-key-file=cluster-${node}/a/backup.key`]
-  await metastore(
-    'init',
-    'a=localhost',
-    '--dir',
-    `cluster-${node}`,
-    '--backup-url',
-    '/backups',
-    '--encrypt-backups',
-  )
+  await metastore('init', 'a=localhost', '--dir', `cluster-${node}`, '--backup-url', '/backups')
   await using server = await startCommand(project, command, node)
   await metastore('snapshot', 'save', file, key, '--endpoints', server.url)
   expect(readFileSync(join(project.path, file), 'latin1')).toMatch(/^age-encryption/)

@@ -8,7 +8,7 @@ import { waitFor } from '../support/wait-for.js'
 import { type Remedy, remedyIn } from './printed.js'
 
 test('the printed commands bring compacted values back from the backup', async () => {
-  const cluster = await createCluster(['a'], { isEncrypted: true })
+  const cluster = await createCluster(['a'], {})
   await cluster.start('a', '--backup-segment-interval=1s')
   const run = (line: string) => cluster.as('admin', line)
   const put = async (words: string) => JSON.parse(await run(`put ${words} --json`)).revision

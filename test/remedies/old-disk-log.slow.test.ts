@@ -17,7 +17,7 @@ test('a member that is behind its backup is ready only once it has caught up', a
   )
   await cluster.stop('a')
   const { header } = await store.put({ key: Buffer.from('key'), value: Buffer.from('later') })
-  const target = await openTarget(cluster.backupUrl)
+  const target = await openTarget(cluster.backupUrl, { keyFile: cluster.path('admin/backup.key') })
   await waitFor('a backup of the write', async () =>
     (await readCatalogue(target)).timelines
       .flatMap(({ periods }) => periods.flatMap(({ bases }) => bases))

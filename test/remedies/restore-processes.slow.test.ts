@@ -27,7 +27,7 @@ async function lostCluster() {
     names.map((name) => cluster.start(name, '--backup-every=1s')),
   )
   const { header } = await store.put({ key, value: Buffer.from('kept') })
-  const target = await openTarget(archive)
+  const target = await openTarget(archive, { keyFile: cluster.path('admin/backup.key') })
   const bases = async () => (await readCatalogue(target)).timelines[0]?.periods[0]?.bases ?? []
   const full = async () =>
     (await bases()).filter(({ position }) => position.revision >= header.revision)

@@ -17,7 +17,7 @@ const secret = { key: 'vault/database', value: 'correct-horse-battery' }
 test('a cluster changes its key, loses all volumes, and comes back', { timeout }, async () => {
   const url = newS3Url()
   const settings = 'backup-every: 5s\nbackup-retention: 5s\nbackup-segment-interval: 200ms\n'
-  const incident = await Incident.start({ url, isEncrypted: true, settings })
+  const incident = await Incident.start({ url, settings })
   const { operator } = incident
   const { path } = operator.folders
   const shell = (script: string) =>
@@ -83,7 +83,7 @@ test('a cluster changes its key, loses all volumes, and comes back', { timeout }
 
 test('an existing cluster turns encryption on, one member at a time', { timeout }, async () => {
   const [oldUrl, url] = [newS3Url(), newS3Url()]
-  const incident = await Incident.start({ url: oldUrl })
+  const incident = await Incident.start({ url: oldUrl, isEncrypted: false })
   const { operator } = incident
   const { folders } = operator
   const { path } = folders
@@ -105,7 +105,7 @@ test('an existing cluster turns encryption on, one member at a time', { timeout 
 
   await incident.expectRecovered()
   expect(await operator.run(`snapshot list ${url} --verify`)).toContain('key 1')
-  expect(await operator.run(`export ${prefix} --from ${oldUrl} --backup-key-file=`)).toContain(
+  expect(await operator.run(`export ${prefix} --from ${oldUrl} --backup-key-file=none`)).toContain(
     'kept',
   )
 })

@@ -7,7 +7,7 @@ import { newS3Url } from './s3-url.js'
 
 test('an encrypted backup keeps every record when all disks are lost', { timeout }, async () => {
   const url = newS3Url()
-  const incident = await Incident.start({ url, isEncrypted: true })
+  const incident = await Incident.start({ url })
   const { operator } = incident
   const records = await OwedRecords.create(operator)
   await records.archived()

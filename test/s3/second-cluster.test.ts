@@ -14,10 +14,7 @@ import { newS3Url } from './s3-url.js'
 
 /** A cluster of one member from `init`, with its own key and backup URL if `url` is given. */
 async function secondCluster(name: string, url?: string) {
-  const folders = await createCluster(
-    [name],
-    url === undefined ? undefined : { url, isEncrypted: true },
-  )
+  const folders = await createCluster([name], url === undefined ? undefined : { url })
   const start = async () => {
     const member = await StartedProcess.start({
       command: process.execPath,
@@ -66,7 +63,7 @@ test('a rehearsal, a clone and a new cluster leave every cluster able to restore
   timeout,
 }, async () => {
   const url = newS3Url()
-  const incident = await Incident.start({ url, isEncrypted: true })
+  const incident = await Incident.start({ url })
   const { operator } = incident
   const { path } = operator.folders
   writeFileSync(

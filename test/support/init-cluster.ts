@@ -16,6 +16,7 @@ import { temporaryFolder } from './temporary-folder.js'
 export interface BackupSetup {
   /** Defaults to the directory `backups` beside the folders. */
   readonly url?: string
+  /** Defaults to true, as in `init`. */
   readonly isEncrypted?: boolean
   /** Further lines for each member's configuration file. */
   readonly settings?: string
@@ -75,7 +76,7 @@ export async function createCluster(names: readonly string[], backup?: BackupSet
   const members = names.map((name) => `${name}=${cluster.host(name)}:${port}`)
   const flags = backup ? ['--backup-url', cluster.backupUrl] : []
   const testKey = backup && testKeyVariables().METASTORE_BACKUP_KEY_FILE
-  if (backup?.isEncrypted || testKey) flags.push('--encrypt-backups')
+  if (backup?.isEncrypted === false && !testKey) flags.push('--encrypt-backups=false')
   await cluster.setUp(['init', ...members, ...flags].join(' '))
   if (testKey)
     for (const name of ['admin', ...names])

@@ -20,6 +20,6 @@ test('no library that is imported statically is an ES module', () => {
 test('a library that is an ES module loads on first use', async () => {
   await using folder = await temporaryFolder('module-loading')
   const flags = ['--dir', folder.path, '--backup-url', join(folder.path, 'backups')]
-  node('dist/main.js', 'init', 'a=localhost', ...flags, '--encrypt-backups')
+  node('dist/main.js', 'init', 'a=localhost', ...flags)
   expect(readFileSync(join(folder.path, 'a', 'backup.key'), 'utf8')).toContain('AGE-SECRET-KEY-')
 })

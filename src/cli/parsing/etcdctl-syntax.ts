@@ -1,4 +1,5 @@
 import { clientFlags, includeRecordsFlag } from './command-definition.js'
+import { encryptBackupsFlag } from './setup-definitions.js'
 
 /** etcdctl's flags for the output format, which `--json` replaces. */
 export const outputFlags: readonly string[] = ['-w', '--write-out', '--hex']
@@ -71,7 +72,8 @@ function withExplicitValues(words: readonly string[]): string[] {
 }
 
 function takesBoolean(word: string): boolean {
-  return word === includeRecordsFlag.long || clientFlagOf(word)?.optional === true
+  const ownFlags = [includeRecordsFlag, encryptBackupsFlag]
+  return ownFlags.some(({ long }) => long === word) || clientFlagOf(word)?.optional === true
 }
 
 function clientFlagOf(word: string) {

@@ -19,6 +19,11 @@ const sharedFlags = [
   resultJsonFlag,
 ] as const
 
+export const encryptBackupsFlag = flag(
+  '--encrypt-backups [boolean]',
+  'With =false, create no backup.key, and leave the backup unencrypted',
+)
+
 const init = {
   name: 'init',
   summary: 'Write the certificates and configuration for a secure cluster',
@@ -32,7 +37,7 @@ const init = {
       '--backup-url <url>',
       'Shared directory or s3://bucket/prefix for continuous backup and automatic restore',
     ),
-    flag('--encrypt-backups', 'Create backup.key, and encrypt the backup with it'),
+    encryptBackupsFlag,
     sanFlag,
     ...sharedFlags,
   ],

@@ -5,7 +5,8 @@ import { releasedBuild } from './mixed-cluster.js'
 import { latestRelease } from './tested-releases.js'
 
 test("a rolling upgrade from the latest release does not disturb other people's clients", async () => {
-  const operator = await Operator.start((await releasedBuild(latestRelease.commit)).entryPoint)
+  const { entryPoint: released } = await releasedBuild(latestRelease.commit)
+  const operator = await Operator.start(released, { isEncrypted: false })
   const bystanders = await Bystanders.start(operator.access)
   const problems = await operator.restartEach(bystanders)
   expect(problems.slice(0, 2)).toEqual([['mixed-releases'], ['mixed-releases']])

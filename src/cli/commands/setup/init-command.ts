@@ -11,6 +11,7 @@ import { shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
+import { isOnByDefault } from '../../parsing/boolean-flag.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { planFiles } from './admin-folder.js'
@@ -52,10 +53,7 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
     sans: parseSans(flags.san),
     backupUrl: parseBackupUrl(flags['backup-url'], folders),
   }
-  const encryptsBackups = flags['encrypt-backups'] === true
-  if (encryptsBackups && plan.backupUrl === undefined) {
-    throw configurationError('--encrypt-backups needs --backup-url')
-  }
+  const encryptsBackups = choosesEncryption(flags['encrypt-backups'], plan)
   const backupKey = encryptsBackups ? await generateBackupKey() : undefined
   const nowMs = Date.now()
   const validity = validityFor(parseDays(flags.days), nowMs)
@@ -111,6 +109,13 @@ export function describeMember(directory: string, member: PlannedMember) {
 
 export function startCommand(directory: string, { name }: PlannedMember): string {
   return `metastore --config-file ${shellWord(join(directory, name, configFileName))}`
+}
+
+function choosesEncryption(given: string | undefined, { backupUrl }: ClusterPlan): boolean {
+  const isOn = isOnByDefault('encrypt-backups', given)
+  if (backupUrl !== undefined) return isOn
+  if (isOn && given !== undefined) throw configurationError('--encrypt-backups needs --backup-url')
+  return false
 }
 
 /** A directory becomes absolute, because all members must use the same one. */

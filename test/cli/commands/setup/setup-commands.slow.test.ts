@@ -80,10 +80,10 @@ test('keys are private, and the CA keys are only in admin', async () => {
   for (const [name] of keys) expect(statSync(pathOf(name)).mode & 0o777, name).toBe(mode)
 })
 
-const initEncrypted = 'init a=10.0.0.1 b=10.0.0.2 --backup-url s3://bucket/prod --encrypt-backups'
+const initEncrypted = 'init a=10.0.0.1 b=10.0.0.2 --backup-url s3://bucket/prod'
 
 test('the backup key is private, and only admin and the members have it', async () => {
-  expect((await run('init a=10.0.0.1 --encrypt-backups')).err).toContain('needs --backup-url')
+  expect((await run('init --encrypt-backups a=10.0.0.1')).err).toContain('needs --backup-url')
   expect((await run(initEncrypted)).out).toContain('If you lose that key, you lose the backups')
   await succeed('cert client root')
   const keys = Object.entries(files()).filter(([, text]) => text.includes('AGE-SECRET-KEY'))
@@ -92,6 +92,15 @@ test('the backup key is private, and only admin and the members have it', async 
     expect(statSync(pathOf(name)).mode).toBe(statSync(pathOf('admin/ca.key')).mode)
   }
   expect(configurationOf('a').backups.keyFile).toBe(pathOf('a/backup.key'))
+})
+
+test('an unencrypted backup must be asked for, and stays so for later members', async () => {
+  expect((await run(`${initEncrypted} --encrypt-backups=no`)).err).toContain('true or false')
+  await succeed(`${initEncrypted} --encrypt-backups=false`)
+  for (const step of ['start', 'keys', 'finish']) await succeed(`cert rotate ${step}`)
+  await succeed('cert member c=10.0.0.3')
+  expect(Object.keys(files()).filter((name) => name.endsWith('backup.key'))).toEqual([])
+  for (const name of 'ac') expect(configurationOf(name).backups.keyFile).toBeUndefined()
 })
 
 test("an env file replaces another folder's backup key, but not the user's own", async () => {
@@ -370,10 +379,11 @@ async function rotate(names = steps) {
 function expectRotated(before: Record<string, string>) {
   expect(Object.keys(files())).toEqual(Object.keys(before))
   for (const [name, text] of Object.entries(before)) {
-    if (/\.(crt|key)$/.test(name)) expect(read(name), name).not.toContain(text)
+    const isKey = name.endsWith('.key') && !name.endsWith('backup.key')
+    if (isKey || name.endsWith('.crt')) expect(read(name), name).not.toContain(text)
     else if (name !== 'admin/cluster.json') expect(read(name), name).toBe(text)
     if (name.endsWith('ca.crt')) expect(read(name).match(/BEGIN/g), name).toHaveLength(1)
-    if (!name.endsWith('.key')) continue
+    if (!isKey) continue
     const path = name.replace('.key', '.crt')
     const [now, old] = [certificate(path), new X509Certificate(before[path])]
     const ca = certificate(name.includes('peer') ? 'a/peer-ca.crt' : 'a/ca.crt')
