@@ -360,7 +360,7 @@ test('users and roles created in the web UI can log in', async () => {
   expect(await page.getByRole('button', { name: 'New user' }).count()).toBe(0)
 })
 
-test('deleting a user and reusing its name warn where certificates log in', async () => {
+test("reusing a deleted user's name needs a confirmation where certificates log in", async () => {
   await using folder = await temporaryFolder('browser')
   const { cert, key } = writeIdentity(folder.path, 'north', await selfSigned({}))
   const urls = 'http://127.0.0.1:0,https://127.0.0.1:0'
@@ -378,7 +378,7 @@ test('deleting a user and reusing its name warn where certificates log in', asyn
   }
   await create()
   await click('Delete user')
-  await warning.waitFor()
+  await page.getByRole('alert').getByText('lose all access').waitFor()
   await click('Delete user')
   await page.getByText('No users.').waitFor()
   await create()

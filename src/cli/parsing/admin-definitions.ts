@@ -78,6 +78,7 @@ const user = {
           'Allow a prefix that does not end with "/", and treat a topic\'s key as one',
         ),
         flag('--all', 'Allow the prefixes "" and "/", which can cover every key'),
+        flag('--reuse-name', "Allow a removed user's name, so that its certificates log in again"),
         ...changeFlags,
       ],
     },

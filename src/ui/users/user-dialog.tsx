@@ -118,24 +118,15 @@ export function UserDialog({
       <DialogEnd
         title="Delete user"
         run={() =>
-          change('user/delete', { name }, `Deleted ${name}.`, (server) =>
-            deletionQuestion(server, name),
-          )
+          change('user/delete', { name }, `Deleted ${name}.`, {
+            title: `Delete user ${name}?`,
+            consequence: `Clients that log in as ${name} lose all access. This cannot be undone.`,
+            action: 'Delete user',
+          })
         }
       />
     </Dialog>
   )
-}
-
-async function deletionQuestion(server: Server, name: string): Promise<Question> {
-  const warning = (await checkUserName(server, name)).certificates_log_in
-    ? ' Its certificates are not revoked, and would log in as any new user of that name. Give its replacement a new name.'
-    : ''
-  return {
-    title: `Delete user ${name}?`,
-    consequence: `Clients that log in as ${name} lose all access. This cannot be undone.${warning}`,
-    action: 'Delete user',
-  }
 }
 
 async function reuseQuestion(server: Server, name: string): Promise<Question | undefined> {

@@ -58,13 +58,13 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   const wanted = flags.force ? prefixes : prefixes.map(narrowToTopic)
   return withStore(command, process, async (store) => {
     const created = (await readRoles(store, name)) === undefined
+    if (created && !flags['reuse-name']) await rejectRemovedName(store, name)
     const held = await readRole(store, role)
     const [sharer] = held === undefined ? [] : await sharersOf(store, name)
     if (sharer !== undefined && wanted.length > 0) throw sharedRoleError(name, sharer)
     const kept = (!created && held) || []
     const notes = topicNotes(name, wanted, kept, flags.endpoints[0])
     for (const note of notes) printProblem(process.stderr, note)
-    if (created) await warnOfReuse(store, name, process)
     const fields = {
       name,
       created,
@@ -99,20 +99,14 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   })
 }
 
-async function warnOfReuse(
-  store: RemoteStore,
-  name: string,
-  { stderr }: CommandProcess,
-): Promise<void> {
-  const check = await checkUserName(store, name)
+/** A certificate outlives its user. etcd does not remember removed names. */
+async function rejectRemovedName(store: RemoteStore, name: string): Promise<void> {
+  const request = store.call(AdminService.checkUserName, { name }, asRead)
+  const check = await request.catch(ignoring('unimplemented'))
   if (!check?.certificatesLogIn || !check.wasRemoved) return
-  const warning = `warning: a user named ${quote(name)} was removed earlier, and its certificates log in as any new user of that name, even if you issue a new key; if one may be in the wrong hands, remove this user and choose a new name`
-  printProblem(stderr, warning)
-}
-
-/** Returns undefined for etcd. */
-function checkUserName(store: RemoteStore, name: string) {
-  return store.call(AdminService.checkUserName, { name }, asRead).catch(ignoring('unimplemented'))
+  throw new Error(
+    `a user named ${quote(name)} was removed earlier, and its certificates would log in as the new user, even if you issue a new key; choose a new name, or add --reuse-name if none of them can be in the wrong hands`,
+  )
 }
 
 function checkAddition(command: Subcommand<'user add'>, process: CommandProcess): void {
@@ -167,11 +161,6 @@ export function removeUser(
     if (revoked.length > 0) {
       if (sharer !== undefined) throw sharedRoleError(name, sharer)
       return revoke(store, held ?? [], command, process)
-    }
-    // Before the removal, because administrators can remove themselves.
-    if ((await checkUserName(store, name))?.certificatesLogIn) {
-      const warning = `warning: certificates for ${quote(name)} are not revoked, and would log in as any new user of that name; give its replacement a new name`
-      printProblem(process.stderr, warning)
     }
     const fields = { name }
     if (command.flags['dry-run']) {

@@ -1,6 +1,6 @@
 // Remembers the names of removed users, because a certificate outlives its user. The row holds the
-// format (1 byte), then the CRC-32C of each name (4 bytes, little-endian), oldest first. It only
-// causes warnings, so hashes omit it, and any other format counts as empty. Backups copy it as it is.
+// format (1 byte), then the CRC-32C of each name (4 bytes, little-endian), oldest first. Apply
+// never acts on it, so hashes omit it, and any other format counts as empty. Backups copy it as it is.
 
 import { crc32c } from '../../../base/encoding/crc32c.js'
 import { currentFormat } from '../../../base/formats.js'

@@ -157,15 +157,16 @@ test('a certificate user can use config, run, watches and locks under its prefix
   )
   expect(await run(root, 'user add shop2 --read shop/ --password-stdin')).toMatchObject({ err: '' })
   expect((await run(shop, 'get shop/env/port --user shop2:secret')).out).toBe('2')
-  const warned = { code: 0, err: expect.stringMatching(/^[^\n]*warning: .* a new name\n$/) }
-  expect(await run(root, 'user remove shop2')).toEqual({ ...warned, out: 'Removed user "shop2"\n' })
-  expect(await run(root, 'user add shop2 --cert-only')).toEqual({
-    ...warned,
-    out: 'Created user "shop2"\n',
+  expect(await run(root, 'user remove shop2')).toMatchObject({ code: 0, err: '' })
+  // A certificate also logs in as a user that has a password.
+  expect(await run(root, 'user add shop2 --password-stdin')).toEqual({
+    code: 1,
+    out: '',
+    err: expect.stringContaining('--reuse-name'),
   })
 })
 
-test('a name is reused without a warning where no certificate logs in', async () => {
+test('a name is reused without a flag where no certificate logs in', async () => {
   const { run } = await start()
   for (const line of ['add a --cert-only', 'remove a', 'add a --cert-only']) {
     expect(await run(`user ${line}`)).toMatchObject({

@@ -134,23 +134,27 @@ test('a named administrator manages users and compacts, until it is removed', as
   expect(await cluster.as('ann', 'get k')).toContain('permission denied')
 })
 
-test('reusing a removed name warns after a restart too, and a new name shuts out the old key', async () => {
+test('a removed name needs --reuse-name after a restart too, and a new name shuts out the old key', async () => {
   const cluster = await createCluster(['a'])
   await cluster.start('a')
   const add = (name) => cluster.as('admin', `user add ${name} --cert-only --write shop/`)
   for (const name of ['shop', 'shop2']) await cluster.setUp(`cert client ${name}`)
   await add('shop')
-  expect(await cluster.as('admin', 'user remove shop --write shop/')).not.toContain('warning')
-  expect(await cluster.as('admin', 'user remove shop')).toContain('give its replacement a new name')
+  await cluster.as('admin', 'user remove shop --write shop/')
+  expect(await add('shop')).toContain('Updated')
+  await cluster.as('admin', 'user remove shop')
   await cluster.stop('a')
   await cluster.start('a')
   for (const words of ['shop --dry-run', 'shop']) {
-    expect(await add(words)).toContain('remove this user and choose a new name')
+    expect(await add(words)).toContain('choose a new name, or add --reuse-name')
   }
-  expect(await add('shop')).not.toContain('warning')
+  expect(await cluster.as('shop', 'put shop/k 0')).toContain('permission denied')
+  expect(await add('shop --reuse-name')).toMatch(/^Created [^\n]*\n$/)
+  expect(await cluster.as('shop', 'put shop/k 0')).toBe('OK\n')
+  expect(await add('shop')).toContain('Updated')
 
   await cluster.as('admin', 'user remove shop')
-  expect(await add('shop2')).not.toContain('warning')
+  expect(await add('shop2')).toContain('Created')
   expect(await cluster.as('shop2', 'put shop/k 1')).toBe('OK\n')
   expect(await cluster.as('shop', 'get shop/k')).toContain('permission denied')
   expect(cluster.lines.filter(({ message }) => message.includes('name was reused'))).toHaveLength(1)
