@@ -471,6 +471,15 @@ groups:
         annotations:
           summary: Authentication is disabled
           description: Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.
+      - alert: MetastorePeerPortExposed
+        expr: max by (job, namespace) (metastore_problem{problem="peer-port-exposed"} == 1)
+        for: 1m
+        labels:
+          severity: critical
+          problem: peer-port-exposed
+        annotations:
+          summary: A peer port bypasses authentication{{ range $i, $s := printf "metastore_problem{problem='peer-port-exposed',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: If only members can reach the peer ports or use their addresses, start each member with `ETCD_PEER_PORT_FIREWALLED=true` or `--peer-port-firewalled`. Otherwise, use https peer URLs with `--peer-trusted-ca-file`. Until then, the member cannot restart.
       - alert: MetastoreRecoveryDisabledAuth
         expr: max by (job, namespace) (metastore_problem{problem="recovery-disabled-auth"} == 1)
         for: 5m

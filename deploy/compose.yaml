@@ -24,6 +24,8 @@ x-settings: &settings
   # A member whose volume is lost rejoins. A container never starts before its volume is mounted, so a short wait is enough.
   ETCD_AUTO_REPLACE: "true"
   ETCD_AUTO_REPLACE_AFTER: 5s
+  # Authentication needs this, or peer certificates. Set it only if no other container or untrusted local user can reach the members' network.
+  # ETCD_PEER_PORT_FIREWALLED: "true"
 
 services:
   metastore-1:

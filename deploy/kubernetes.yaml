@@ -93,6 +93,8 @@ spec:
             # A member whose volume is lost rejoins. A pod never starts before its volume is mounted, so a short wait is enough.
             - --auto-replace=true
             - --auto-replace-after=5s
+            # Authentication needs this, or peer certificates. Set it only if your network plugin enforces the NetworkPolicy below.
+            # - --peer-port-firewalled
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }

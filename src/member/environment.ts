@@ -50,8 +50,8 @@ export interface MemberEnvironment {
    * that cluster's state only once `joined` resolves.
    */
   readonly prepare?: ((store: SetupStore, joined: Promise<void>) => Promise<void>) | undefined
-  /** Called with the logged warning when the member opens a peer port that accepts anyone. */
-  readonly onOpenPeerPort?: ((warning: string) => void) | undefined
+  /** Whether {@link prepare} enables authentication. */
+  readonly enablesAuth?: boolean | undefined
   /** Aborts startup and closes everything opened so far. */
   readonly signal?: AbortSignal | undefined
   /** Called once if a running member hits a fatal error, such as a disk failure. */

@@ -7,7 +7,7 @@ import type { MemberOffset } from '../base/time/member-offset.js'
 import type { ForceOutcome } from '../consensus/driver/index.js'
 import { nodeDefaults, RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
-import { AuthService } from './auth/auth-service.js'
+import { AuthService, type AuthServiceParts } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { backgroundTurnOf } from './background-turn.js'
@@ -25,7 +25,7 @@ import { IndexSaver, type IndexSaving } from './maintenance/index-saver.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
 import { MemoryGuard, type MemoryOptions } from './maintenance/memory-guard.js'
 import { SpaceReclaims } from './maintenance/space-reclaims.js'
-import { ClusterService, encodeRemoval } from './membership/cluster.js'
+import { ClusterService, type ClusterServiceParts, encodeRemoval } from './membership/cluster.js'
 import type { MemberLimits } from './membership/member-rules.js'
 import {
   type MemberInfo,
@@ -160,6 +160,10 @@ export interface OpenStoreOptions {
    * addition.
    */
   readonly openToPeers?: (() => Promise<void>) | undefined
+  /** Throws to reject enabling authentication. */
+  readonly checkAuthEnable?: AuthServiceParts['checkEnable']
+  /** Called on the leader while authentication is enabled. Throws to reject a membership change. */
+  readonly checkChangeWithAuth?: ClusterServiceParts['checkChange'] | undefined
   /** Called with all members at startup, and whenever the membership, names or URLs change. */
   readonly onMembers?: ((members: readonly MemberInfo[]) => void) | undefined
   readonly onOwnWrite?: StoreContext['onOwnWrite']
@@ -297,6 +301,7 @@ function connect(
     tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
     onPermissionsChanged: () => hub.permissionsChanged(),
+    checkEnable: options.checkAuthEnable,
     onDisabled: (request) => cluster.confirmAuthOff(request),
   })
   const { memberId, requestTimeoutMs = nodeDefaults.requestTimeoutMs } = options.node
@@ -415,6 +420,9 @@ function openCluster(
     ...context,
     limits,
     openToPeers,
+    checkChange: (request) => {
+      if (state.keyValues.auth.isEnabled) options.checkChangeWithAuth?.(request)
+    },
     onHealed,
     electionTimeoutMs,
   })

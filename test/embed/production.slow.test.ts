@@ -2,7 +2,7 @@ import { mkdirSync, rmSync } from 'node:fs'
 import { Counter, register } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { asProgram } from '../../src/base/caller.js'
-import { freePort, freePorts } from '../../src/embed/testing/free-ports.js'
+import { freePorts } from '../../src/embed/testing/free-ports.js'
 import { type MemberSettings, MetastoreCluster, type MetastoreOptions } from '../../src/index.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { type Line, recordingLogger } from '../support/recording-logger.js'
@@ -122,23 +122,18 @@ test.each([
   expect(code).toBe(0)
 })
 
-test('only an open peer port beside auth, without a logger, emits a warning', async () => {
+test('auth is rejected with an exposed peer port, and accepted on loopback without a warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
   const auth = { users: {} }
-  const initialCluster = { default: `http://127.0.0.1:${await freePort()}` }
-  for (const options of [
-    { auth },
-    { initialCluster },
-    { auth, initialCluster, logger: recordingLogger([]) },
-  ]) {
-    await (await createMetastore(options)).close()
-  }
+  const [own, other] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+  await (await createMetastore({ auth, initialCluster: { default: own } })).close()
   await (await MetastoreCluster.create(1, { auth })).close()
   expect(warn).not.toHaveBeenCalled()
-  await (await createMetastore({ auth, initialCluster })).close()
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining("settings['peer-trusted-ca-file']"), 'MetastoreWarning'],
-  ])
+  const initialCluster = { default: own, other }
+  const listenPeerUrls = own.replace('127.0.0.1', '0.0.0.0')
+  await expect(createMetastore({ auth, initialCluster, listenPeerUrls })).rejects.toThrow(
+    "settings['peer-port-firewalled']",
+  )
 })
 
 test("a scrape neither publishes nor changes the program's metrics", async () => {

@@ -4,6 +4,15 @@ import { acceptCommand, anyRecoverCommand, rejoinCommand, rejoinSteps } from './
 import { destructive, safe } from './remedy.js'
 
 export const startupRemedies = {
+  'protect-peer-port': safe({
+    commands: () => [
+      'ETCD_PEER_PORT_FIREWALLED=true',
+      '--peer-port-firewalled',
+      '--peer-trusted-ca-file',
+    ],
+    text: ([variable, flag, authorities]) =>
+      `If only members can reach the peer ports or use their addresses, start each member with \`${variable}\` or \`${flag}\`. Otherwise, use https peer URLs with \`${authorities}\`.`,
+  }),
   'move-directories-away': destructive<'paths' | 'next'>({
     text: (_, { paths, next }) => `move ${paths} away, and ${next}`,
   }),

@@ -77,6 +77,7 @@ export interface MemberSettings {
   readonly 'peer-cert-allowed-cn'?: string | readonly string[] | undefined
   readonly 'peer-cert-allowed-hostname'?: string | readonly string[] | undefined
   readonly 'peer-auto-tls'?: boolean | undefined
+  readonly 'peer-port-firewalled'?: boolean | undefined
   readonly 'self-signed-cert-validity'?: number | undefined
   readonly 'tls-min-version'?: 'TLS1.2' | 'TLS1.3' | undefined
   readonly 'tls-max-version'?: 'TLS1.2' | 'TLS1.3' | undefined

@@ -97,7 +97,7 @@ export function combineTlsSettings(
 }
 
 /** Whether only processes on this machine can connect. */
-function isLocal(url: ListenUrl): boolean {
+export function isLocal(url: ListenUrl): boolean {
   if ('path' in url || url.host === 'localhost') return true
   const loopback = new BlockList()
   loopback.addSubnet('127.0.0.0', 8)

@@ -5,6 +5,7 @@ import { peerTimeouts } from '../../consensus/peers/index.js'
 import { DataCopies } from '../data-directory/data-copies.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import { requestReplacement } from './ask-peers.js'
+import { checkExposure } from './check-exposure.js'
 import type { Inquiry } from './inquiry.js'
 import { findLostIds, planStart } from './plan-start.js'
 import { directoryOf } from './read-disk.js'
@@ -30,6 +31,7 @@ export async function decide(
   for (; ; await inquiry.next()) {
     signal?.throwIfAborted()
     const planned = await planAndRemember(startup, inquiry)
+    checkExposure(startup, inquiry.facts, planned)
     const isRequest = 'peers' in planned
     const plan = isRequest ? await requestReplacement(startup, planned, inquiry.limitsFor) : planned
     signal?.throwIfAborted()

@@ -1,7 +1,8 @@
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { ExposedPeerError } from '../../domain/problems/exposed-peers.js'
 import { advise } from '../../domain/remedies/advise.js'
 import type { SeedOffer } from '../../wire/index.js'
-import type { MemberConfiguration } from '../configuration/index.js'
+import { exposedPeerUrl, type MemberConfiguration } from '../configuration/index.js'
 import { type EtcdFiles, readEtcdFiles } from '../data-directory/import-record.js'
 import { type DirectoryLocation, locationOf, unusable } from '../data-directory/location.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
@@ -41,6 +42,11 @@ export function openEtcdSource(
       throw error
     })
     const { memberId, clusterId, members, isAuthEnabled, ...position } = state
+    const exposed = isAuthEnabled && exposedPeerUrl(configuration, members)
+    if (exposed) {
+      await lock.close()
+      throw new ExposedPeerError(exposed)
+    }
     const { engine, name } = configuration
     const identity = { engine, name, memberId, clusterId, initialMembers: members }
     logger.info('migrating from etcd', { members: members.map(({ name }) => name), ...position })

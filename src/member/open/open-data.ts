@@ -16,6 +16,7 @@ import { reviewWhileEmpty } from '../decide/review.js'
 import { removedError } from '../errors.js'
 import { openSpace } from '../install/open-space.js'
 import { migrateData } from '../migrations/index.js'
+import { checkStoredAuth, exposureProblems } from '../peers/exposure.js'
 import { LostWrites } from '../peers/lost-writes.js'
 import type { PeerExtras } from '../peers/peer-extras.js'
 import { PeerHost } from '../peers/peer-host.js'
@@ -138,11 +139,14 @@ export async function openData(
   cleanup.defer(async () => activity.close())
   const progress = attached.storeOpened(store)
   const statuses = new ProcessStatuses({ ...storeOptions, store, activity, progress })
-  await attached.beforePeers({ ...storeOptions, store })
+  const opened = { ...storeOptions, store }
+  problems.register(() => exposureProblems(opened))
+  await checkStoredAuth(opened)
+  await attached.beforePeers(opened)
   await peers.serveFrom(store, statuses, location)
   if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers, extras)
-  return { ...storeOptions, store, statuses, time: openAgreedTime(storeOptions), extras: attached }
+  return { ...opened, statuses, time: openAgreedTime(storeOptions), extras: attached }
 }
 
 /** Plans again only when the members have changed, because that is costly. */

@@ -15,6 +15,7 @@ import {
 } from '../../store/index.js'
 import { entriesLostError } from '../errors.js'
 import type { MemberSpace } from '../install/open-space.js'
+import { checkAuthEnable, checkMemberChange } from '../peers/exposure.js'
 import type { LostWrites } from '../peers/lost-writes.js'
 import { acceptsAnonymousPeers } from '../peers/peer-connections.js'
 import type { PeerHost } from '../peers/peer-host.js'
@@ -111,6 +112,8 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     },
     onOwnWrite:
       audit && ((action, request, response) => audit.record({ action, request, response })),
+    checkAuthEnable: (signal) => checkAuthEnable(options, signal),
+    checkChangeWithAuth: (request) => checkMemberChange(options, request),
     openToPeers: () => peers.listen().catch(rejectAddition),
     onMembers: (members) => {
       currentOffset = offsetAmong(members, identity.memberId)

@@ -2,7 +2,6 @@ import type { MemberActivities, MemberStatuses } from '../../api/grpc/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import { asProgram } from '../../base/caller.js'
 import { toHexId } from '../../base/ids.js'
-import type { Logger } from '../../base/logging/logger.js'
 import { randomPositiveId } from '../../base/random.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import { isPeerUrl, type PeerUrls, peerTimeouts } from '../../consensus/peers/index.js'
@@ -15,6 +14,7 @@ import { type Identities, newIdentities } from '../admission/identities.js'
 import { type IdentitiesFolder, writeIdentities } from '../admission/identities-file.js'
 import { awaitedConfirmation, IdentityGate } from '../admission/identity-gate.js'
 import type { OwnDirectory } from '../admission/own-directory.js'
+import { exposedPeerUrl } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerConnections } from '../environment.js'
 import type { IdentifiedStartup } from '../startup.js'
@@ -57,7 +57,7 @@ export class PeerHost {
   readonly #network: PeerConnections
   readonly #members: KnownMembers
   readonly #options: PeerHostOptions
-  readonly #logger: Logger
+  #isListening = false
 
   private constructor(options: PeerHostOptions) {
     const { configuration, environment, start, identity, identities, rejections } = options
@@ -66,7 +66,6 @@ export class PeerHost {
     const hasData = !startsEmpty(start.kind)
     const members = new KnownMembers(options)
     this.#options = options
-    this.#logger = logger
     this.#members = members
     // Only a decision to create one leaves the empty directory of a cluster of one.
     this.#mayCreate = createsCluster(start) || (hasData && identity.initialMembers.length === 1)
@@ -123,11 +122,9 @@ export class PeerHost {
 
   /** @throws MetastoreError `address-unusable` */
   static async open(options: PeerHostOptions): Promise<PeerHost> {
-    const { configuration, identity } = options
     const opened = new PeerHost(options)
     try {
-      const isAlone = identity.initialMembers.every(({ id }) => id === identity.memberId)
-      if (!isAlone || configuration.listenPeerUrls !== undefined) await opened.listen()
+      if (listensAtOnce(options)) await opened.listen()
       return opened
     } catch (error) {
       await opened.close()
@@ -136,22 +133,20 @@ export class PeerHost {
   }
 
   /**
-   * Starts listening for peers. A single member without `--listen-peer-urls` defers this until
-   * another member is added. Idempotent.
+   * Starts listening for peers. A single member may defer this until another member is
+   * added. Idempotent.
    * @throws MetastoreError `address-unusable`; the next call retries
    */
   readonly listen: () => Promise<void> = lazy(() => this.#bind())
 
   async #bind(): Promise<void> {
-    const { configuration } = this.#options
     await listenForPeers(this.#options, this.#network)
-    // Authentication can be enabled at any time, so the warning does not depend on it.
-    if (acceptsAnonymousPeers(configuration)) {
-      const warning =
-        'the peer port is unauthenticated: anyone who can reach it can read and change all data, even with authentication enabled; use https peer URLs with --peer-trusted-ca-file, or a firewall'
-      this.#logger.warn(warning)
-      this.#options.environment.onOpenPeerPort?.(warning)
-    }
+    this.#isListening = true
+  }
+
+  /** A peer address that rules out authentication. */
+  get exposedUrl(): string | undefined {
+    return exposedPeerUrl(this.#options.configuration, this.members, this.#isListening)
   }
 
   async #describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
@@ -262,6 +257,14 @@ export class PeerHost {
   }
 }
 
+/** A member that has never had a peer keeps an exposed port closed, so it can have authentication. */
+function listensAtOnce({ configuration, identity, recovery }: PeerHostOptions): boolean {
+  if (identity.initialMembers.some(({ id }) => id !== identity.memberId)) return true
+  if (configuration.listenPeerUrls === undefined) return false
+  if (configuration.initialCluster.length > 1 || recovery?.seed?.formerMembers.length) return true
+  return exposedPeerUrl(configuration, [], true) === undefined
+}
+
 /** This member's latest view of the cluster membership. */
 class KnownMembers {
   all: readonly ClusterMember[]
@@ -342,6 +345,7 @@ class KnownMembers {
       appliedIndex: applied,
       isServing: history.gate.isOpen && leaderId !== 0n,
       joiningId: joiningId ?? 0n,
+      isAuthEnabled: history.auth.status(asProgram).enabled,
     })
   }
 

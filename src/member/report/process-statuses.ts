@@ -98,6 +98,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       historySeconds: store.historySeconds,
       hasMemoryAlarm: store.memoryStatus().alarms > 0,
       recovery: awaited.length > 0 ? { awaited } : undefined,
+      exposedPeerUrl: peers.exposedUrl,
       links: { down: peerIds.filter((id) => !peers.isConnected(id)).map(toHexId) },
     })
   }

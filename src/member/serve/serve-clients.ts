@@ -8,6 +8,7 @@ import type { MemberConfiguration } from '../configuration/index.js'
 import type { MemberIdentity } from '../data-directory/member-identity.js'
 import type { ClientListener } from '../environment.js'
 import type { OpenedData, ServingExtras } from '../open/open-data.js'
+import { checkAppliedAuth } from '../peers/exposure.js'
 import { spaceHint } from '../report/cluster-log.js'
 import { reportIfSlow } from '../start-waits.js'
 import { observePeers, openPortsWhenServing } from './hold-ports.js'
@@ -50,6 +51,7 @@ export async function serveClients(
   const caughtUp = waitFor()
     .untilApplied(store)
     .then(() => {
+      checkCaughtUp(data)
       // Settles whether the cluster is new before clients can write.
       describe()
       gate.markCaughtUp()
@@ -99,6 +101,16 @@ export async function serveClients(
     logger.warn('storage quota exceeded; writes are rejected until space is freed', fields)
   }
   return { host, topics, caughtUp }
+}
+
+/** Authentication may have been enabled in this member's absence. The start may be over by now. */
+function checkCaughtUp(data: OpenedData): void {
+  try {
+    checkAppliedAuth(data)
+  } catch (error) {
+    data.fatalErrors.report(error as Error)
+    throw error
+  }
 }
 
 async function listen(data: OpenedData, extras: ServingExtras): Promise<Listening> {

@@ -55,7 +55,7 @@ test.each([
   expect((await replace(moved)).member?.peerUrls).toEqual(moved)
 })
 
-test('a plaintext peer port logs a warning, and rejects replacements at a new URL and requests from non-members', async () => {
+test('a plaintext peer port on loopback rejects replacements at a new URL and requests from non-members', async () => {
   const [url = '', ownUrl = ''] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
   await using served = await serveMember(
     '--name',
@@ -67,8 +67,6 @@ test('a plaintext peer port logs a warning, and rejects replacements at a new UR
     '--initial-advertise-peer-urls',
     url,
   )
-  const warnings = served.lines.filter(({ level }) => level === 'warn')
-  expect(warnings.map(({ message }) => message).join()).toContain('peer port is unauthenticated')
   await enableAuth(served.member.store)
   const describer = new ClusterDescriber(url, { clock: systemClock, tls: () => ({}) })
   await expect(

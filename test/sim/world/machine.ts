@@ -42,7 +42,9 @@ export function configurationOf(words: readonly string[]): MemberConfiguration {
   const line = words.join(' ')
   const known = parsedFlags.get(line)
   if (known !== undefined) return known
-  const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
+  // Only members are on the simulated network.
+  const environment = { ETCD_PEER_PORT_FIREWALLED: 'true' }
+  const invocation = readInvocation({ words, environment, readFile: () => '' })
   if (invocation.kind !== 'serve') throw new Error(`not a server command: ${line}`)
   parsedFlags.set(line, invocation.configuration)
   return invocation.configuration

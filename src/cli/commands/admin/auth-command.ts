@@ -1,6 +1,7 @@
 import { hasCode } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
-import { AuthService } from '../../../wire/generated/services.js'
+import { ExposedPeerError } from '../../../domain/problems/exposed-peers.js'
+import { AdminService, AuthService } from '../../../wire/generated/services.js'
 import { printPreview } from '../../output/dry-run.js'
 import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
@@ -23,6 +24,7 @@ export function enableAuth(
 ): Promise<void> {
   return withStore(command, process, async (store) => {
     const changed = !(await isAuthEnabled(store))
+    if (changed) await requireProtectedPeers(store)
     if (command.flags['dry-run']) {
       const action = changed
         ? "set root's password and enable authentication"
@@ -48,6 +50,15 @@ export function enableAuth(
     const line = 'Authentication is enabled; log in with --user root'
     await printResult([line], { changed }, command, process)
   })
+}
+
+/** The server checks this too, but only after root has been replaced. */
+async function requireProtectedPeers(store: RemoteStore): Promise<void> {
+  const status = await store
+    .call(AdminService.getClusterStatus, {}, { repeatable: true })
+    .catch(ignoring('unimplemented'))
+  const url = status?.members.find((each) => each.exposedPeerUrl)?.exposedPeerUrl
+  if (url) throw new ExposedPeerError(url)
 }
 
 export async function grantRootRole(store: RemoteStore, user: string): Promise<void> {

@@ -71,6 +71,12 @@ export const securityKinds = {
     remedy:
       'Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.',
   },
+  'peer-port-exposed': {
+    severity: 'critical',
+    scope: 'member',
+    title: 'A peer port bypasses authentication',
+    remedy: `${advise('protect-peer-port')} Until then, the member cannot restart.`,
+  },
   'recovery-disabled-auth': {
     severity: 'warning',
     scope: 'cluster',
