@@ -54,7 +54,7 @@ A client has \`kind\`, \`name\`, \`address\`, \`requests\`, \`timeMs\`, \`receiv
   recover: `the [\`action\`](recovery.md#outcomes), the \`source\` of a \`seed\` action, \`reason\`, \`done\`, \`setAside\`, \`obstacle\` if the prepared member cannot start, and the texts in \`givesUp\`, \`warnings\` and \`next\`.
 Each of the \`sources\` has \`kind\`, \`name\`, \`location\`, \`state\`, \`revision\`, \`lastWrite\` and \`problem\`.
 [\`losses\`](../operations/recover.md#read-the-plan) has \`revisions\`, \`records\` and \`unknown\`.
-\`access\` has \`comparedWith\`, \`kept\`, \`changes\`, the \`droppedUsers\` of \`--keep-access\`, \`unread\` and \`notes\`.
+\`access\` has \`comparedWith\`, \`kept\`, \`unread\`, \`notes\`, and \`droppedUsers\` if newer access is kept, or else \`changes\`.
 Its \`changes.widens\` says whether anyone gains access, and \`comparedWith\` is null if nothing newer was readable`,
   accept:
     'for `backup-not-current`, the current `timeline` and its `revision`; for `recovery-ignored`, the deleted `files`; otherwise the `dataDirectory`',

@@ -143,7 +143,12 @@ describe('members that lose everything, and still name the old backup', () => {
   })
 
   test('are warned when they return to it, and cannot keep its access as the newest', async () => {
-    const { cluster } = await movedCluster(['a'])
+    const { cluster } = await archived(['a'])
+    const userAdd = { name: 'ann', hashedPassword: '', options: { noPassword: true } }
+    await cluster.complete(cluster.store('a').auth.change({ userAdd }, {}))
+    await write(cluster, 'old')
+    await roll(cluster, moved)
+    await write(cluster, 'new')
     cluster.wipeDisk('a')
     const run = (extra: string[], request: RecoveryRequest) =>
       cluster.complete(
@@ -153,9 +158,9 @@ describe('members that lose everything, and still name the old backup', () => {
             recover(configurationOf([...cluster.flagsOf('a'), ...extra]), environment, request),
           ),
       )
-    const { plan } = await run([], { from: 'backup', keepsAccess: true })
+    const { plan } = await run([], { from: 'backup' })
     expect([plan.action, plan.next[0]]).toEqual(['reject', expect.stringContaining(newUrl)])
-    const { start } = await run([], { from: 'backup' })
+    const { start } = await run([], { from: 'backup', keepsAccess: false })
     const printed = remedyIn(start.warnings[0], 'recover-with-moved-backup').flag(
       '--backup-directory',
     )

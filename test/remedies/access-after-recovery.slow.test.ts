@@ -60,11 +60,12 @@ async function goneBack(later) {
   await stopAll(cluster)
   const configuration = configurationOf(cluster.flagsOf('a'))
   await cluster.complete(
-    cluster
-      .machine('a')
-      .runCommand((environment) =>
-        recover(configuration, environment, { to: { kind: 'revision', revision: 2 } }),
-      ),
+    cluster.machine('a').runCommand((environment) =>
+      recover(configuration, environment, {
+        to: { kind: 'revision', revision: 2 },
+        keepsAccess: false,
+      }),
+    ),
   )
   await cluster.start('a')
   await cluster.advance(3000)

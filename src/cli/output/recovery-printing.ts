@@ -101,14 +101,9 @@ const headings = {
   reject: 'Cannot recover',
 } as const
 
-function restoreEffects({ keptAccess }: SeedPlan): string[] {
-  return listLines('As with any restore:', [
-    ...(keptAccess
-      ? []
-      : ['users that were removed after the restored moment return, with working certificates']),
-    'topics keep only the records that the backup or a recovered machine has',
-  ])
-}
+const restoreEffects = listLines('As with any restore:', [
+  'topics keep only the records that the backup or a recovered machine has',
+])
 
 function accessLines({ access, keptAccess }: SeedPlan): string[] {
   if (access === undefined) return []
@@ -138,7 +133,7 @@ export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: Recove
       ? []
       : ['The local data will be set aside, not deleted.']),
     ...listLines('Gives up:', plan.givesUp),
-    ...(plan.action === 'seed' && !keepsData ? restoreEffects(plan) : []),
+    ...(plan.action === 'seed' && !keepsData ? restoreEffects : []),
     ...(plan.action === 'seed' ? accessLines(plan) : []),
     ...listLines('Losses in numbers:', plan.losses ? lossLines(plan.losses) : []),
     ...listLines('Running programs:', plan.losses?.warnings ?? []),

@@ -1,11 +1,13 @@
 // Reads the operands and flags that select keys and revisions. Invalid ones are `configuration-invalid`.
 
+import * as v from 'valibot'
 import { rangeOf } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { requireReason } from '../../base/reason.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
+import { booleanValue } from '../../member/configuration/syntax/values.js'
 import type { ParsedCommand } from './command-definition.js'
 
 /** A command that declares the named flag, with a value. */
@@ -85,4 +87,12 @@ export function requiredPrefixes(
   const stray = required.find((prefix) => !prefixes.includes(prefix))
   if (stray === undefined) return required
   throw configurationError(`--required: ${quote(stray)} is not one of the prefixes`)
+}
+
+/** Reads a flag that is declared as `--name [boolean]`. */
+export function booleanOf(name: string, text: string | undefined): boolean | undefined {
+  if (text === undefined) return undefined
+  const { success, output } = v.safeParse(booleanValue(), text)
+  if (success) return output
+  throw configurationError(`--${name}: must be true or false, not ${quote(text)}`)
 }

@@ -29,6 +29,11 @@ const memberFlags = serverFlags
   .filter((each) => each.name() !== backupKeyFlag.name())
   .map(({ flags }) => new Option(flags).hideHelp())
 
+const keepAccessFlag = flag(
+  '--keep-access [boolean]',
+  "Keep the newest readable users, roles, passwords and authentication state; with =false, take the source's (default: true)",
+)
+
 const recover = {
   name: 'recover',
   summary: 'Recover a cluster that has lost its quorum, its data or its addresses',
@@ -46,10 +51,7 @@ const recover = {
       'Return to this time or revision of the backup, such as 15m (ago) or 2026-03-01T14:30',
     ),
     flag('--timeline <id>', "The backup's timeline to restore, if there are several"),
-    flag(
-      '--keep-access',
-      "Keep the newest users, roles, passwords and authentication state, instead of the source's",
-    ),
+    keepAccessFlag,
     backupKeyFlag,
     dryRunFlag,
     yesFlag,

@@ -60,7 +60,7 @@ const seedSchema = v.object({
   highest: v.object({ revision: v.number(), term: v.number() }),
   /** Ends with this recovery's fork. */
   ancestry: v.pipe(v.array(forkSchema), v.nonEmpty(), v.readonly()),
-  /** What `--keep-access` has kept, until the data has it: an `Access` message, with password hashes. */
+  /** The newest users and roles, until the data has it: an `Access` message, with password hashes. */
   access: v.optional(v.pipe(v.string(), v.base64())),
   /** Whether the backup has a claim for this recovery. */
   isClaimed: v.boolean(),

@@ -13,7 +13,7 @@ test.each(crashes)('no port opens with the access of $source after a $how crash'
     const site = await securedSite(layoutFlags(crash, point))
     const { cluster } = site
     const machine = cluster.machine('c')
-    const request = { ...crash.source, keepsAccess: true }
+    const request = crash.source
     const end = machine.disk.changes + point
     const runUntil = (isOver: () => boolean) =>
       cluster.until(() => {

@@ -19,8 +19,10 @@ test.for([
   const { name, request, engine } = given
   const site = await securedSite([`--engine=${engine}`])
   const { cluster, names } = site
-  expect(await site.recover(name, { ...request, isDryRun: true })).toMatchObject({ access: opened })
-  await site.recover(name, { ...request, keepsAccess: true })
+  expect(
+    await site.recover(name, { ...request, keepsAccess: false, isDryRun: true }),
+  ).toMatchObject({ access: opened })
+  await site.recover(name, request)
   await site.serve(name)
   expect(site.recordOf(name)).not.toContain('"access"')
   await site.join(...names.filter((each) => each !== name))
@@ -39,30 +41,28 @@ test.for([
   }
 })
 
-test('without the flag, the status reports that authentication was turned off', async () => {
+test('--keep-access=false takes the access of the source, which a later recovery keeps', async () => {
   const site = await securedSite()
-  const { facts } = await site.cluster.complete(site.begin('a', { isDryRun: true }))
-  const timeline = facts.backup.kind === 'data' && facts.backup.timeline
-  // The later runs find authentication off, but nobody has confirmed that.
-  for (const keepsAccess of [false, false, true]) {
-    const { action } = await site.recover('a', { ...beforeAuth, timeline, keepsAccess })
-    expect(action).toBe('seed')
+  for (const request of [{ ...beforeAuth, keepsAccess: false }, { from: 'backup' } as const]) {
+    await site.recover('a', request)
     await site.serve('a')
     expect(site.cluster.store('a').auth.status().enabled).toBe(false)
-    expect(await site.problems()).toContain('recovery-disabled-auth')
+    await site.cluster.advance(settleMs)
     site.killAll()
   }
 })
 
-test('a prepared recovery gets the newest access only when its source is named again', async () => {
+test('a prepared recovery changes its access only when its source is named again', async () => {
   const site = await securedSite()
-  await site.recover('a', beforeAuth)
+  await site.recover('a', { ...beforeAuth, keepsAccess: false })
+  expect(await site.recover('a', {})).toMatchObject({ action: 'nothing' })
   expect(await site.recover('a', { keepsAccess: true })).toMatchObject({
     action: 'choose',
     next: ['repeat its --from or --to, with --keep-access'],
   })
-  await site.recover('a', { ...beforeAuth, keepsAccess: true })
+  await site.recover('a', beforeAuth)
   expect(await site.recover('a', { keepsAccess: true })).toMatchObject({ action: 'nothing' })
+  expect(await site.recover('a', { keepsAccess: false })).toMatchObject({ action: 'choose' })
   await site.serve('a')
   await expectSecured(site, 'a')
 })
@@ -71,21 +71,21 @@ test('the kept access outlasts the backup that it came from', async () => {
   const site = await securedSite()
   const { cluster } = site
   cluster.wipeDisk('a')
-  await site.recover('a', { ...beforeAuth, keepsAccess: true })
+  await site.recover('a', beforeAuth)
   cluster.bucket.isUnreachable = () => true
   site.launch('a')
   await cluster.until(() =>
-    cluster.logs('a').some(({ fields }) => /--from backup --keep-access$/.test(`${fields.hint}`)),
+    cluster.logs('a').some(({ fields }) => /--from backup$/.test(`${fields.hint}`)),
   )
   cluster.kill('a')
-  await site.recover('a', { from: 'backup', keepsAccess: true })
+  await site.recover('a', { from: 'backup' })
   await site.serve('a')
   await expectSecured(site, 'a')
 })
 
-test('stale data is not served with --keep-access until the backup can be read', async () => {
+test('stale data is not served until the backup can be read', async () => {
   const site = await securedSite()
-  const request = { from: 'local', keepsAccess: true } as const
+  const request = { from: 'local' } as const
   site.cluster.bucket.isUnreachable = () => true
   expect(await site.recover('c', request)).toMatchObject({
     action: 'reject',
@@ -101,7 +101,7 @@ test('stale data is not served with --keep-access until the backup can be read',
 test.for(['local', 'backup'] as const)('the newest %s state keeps its own access', async (from) => {
   const site = await securedSite()
   if (from === 'backup') site.cluster.wipeDisk('a')
-  await site.recover('a', { from, keepsAccess: true })
+  await site.recover('a', { from })
   await site.serve('a')
   await expectSecured(site, 'a')
 })
@@ -110,7 +110,7 @@ test('a snapshot is compared with the local data, and with the backup', async ()
   const site = await securedSite()
   for (const name of ['a', 'c']) {
     const { plan } = await site.cluster.complete(site.beginSeed(name, 'snapshot'))
-    expect(plan).toMatchObject({ access: { changes: { authentication: 'off' } } })
+    expect(plan).toMatchObject({ keptAccess: { isEnabled: true } })
   }
 })
 
@@ -119,12 +119,12 @@ test.for([false, true])('a large comparison leaves no files (empty disk: %s)', a
   if (isEmpty) site.cluster.wipeDisk('c')
   using estimate = vi.spyOn(growth, 'estimatePeakBytes').mockResolvedValue(2 ** 30)
   expect(await site.recover('c', { ...beforeAuth, isDryRun: true })).toMatchObject({
-    access: opened,
+    access: { droppedUsers: ['former'] },
   })
   expect(estimate).toHaveBeenCalled()
   const { disk } = site.cluster.machine('c')
   expect(disk.has(isEmpty ? dataDirectory : `${dataDirectory}/staged`)).toBe(false)
-  await site.recover('c', { ...beforeAuth, keepsAccess: true })
+  await site.recover('c', beforeAuth)
   await site.serve('c')
   await expectSecured(site, 'c')
 })

@@ -169,8 +169,8 @@ test('a member that joins counts the writes that only it has', async () => {
   expect((await preview(site, {}, 'b')).text).not.toMatch(/Losses|Running programs/)
 })
 
-test('--keep-access names the users that it drops', async () => {
-  const { text, access } = await preview(await securedSite(), { ...beforeAuth, keepsAccess: true })
+test('the plan names the users that the newest access lacks', async () => {
+  const { text, access } = await preview(await securedSite(), beforeAuth)
   expect(text).toContain('users that only the source has are dropped: "former"\n')
   expect(access.droppedUsers).toEqual(['former'])
 })

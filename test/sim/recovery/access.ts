@@ -65,7 +65,7 @@ export function expectAccess(
   if (!site.has('users') || (plan && !isDone)) return
   const disk = ledger.disks.get(name)
   expectations.delete(disk)
-  if (plan?.action !== 'seed' || !(request.from || request.to)) return
+  if (plan?.action !== 'seed') return
   const readable = [
     ...(disk.isWaived ? [] : disk.keys),
     ...(site.backup.access === 'unreachable' ? [] : site.backup.held),
@@ -77,7 +77,7 @@ export function expectAccess(
   if (!newest || !isClear) return
   const { authentication, returningUsers = [] } = plan.access?.changes ?? {}
   const announced = [...returningUsers, ...(authentication === 'off' ? ['anyone'] : [])]
-  expectations.set(disk, { newest, announced, isKept: request.keepsAccess === true })
+  expectations.set(disk, { newest, announced, isKept: request.keepsAccess !== false })
 }
 
 export async function opensNoDoor({ site, ledger, groups, report }: Evidence): Promise<void> {
@@ -96,7 +96,7 @@ export async function opensNoDoor({ site, ledger, groups, report }: Evidence): P
       ...access.users.filter((user) => !newest.users.includes(user)),
       ...(newest.isEnabled && !access.isEnabled ? ['anyone'] : []),
     ]
-    if (isKept && admitted.length > 0) report('--keep-access widens access', `to ${admitted}`)
+    if (isKept && admitted.length > 0) report('access widens by default', `to ${admitted}`)
     else if (admitted.some((user) => !announced.includes(user)))
       report('access widens unannounced', `to ${admitted}`)
   }

@@ -59,6 +59,6 @@ export const backupRegressions = [
   {
     fault: "a joining member's offer leaves production open to a drill for a minute",
     seed: 44000176,
-    steps: '3 backup auto users programs: keep-access a cluster, drill-on-copy 12',
+    steps: '3 backup auto users programs: recover a cluster, drill-on-copy 12',
   },
 ]

@@ -115,8 +115,11 @@ export class Operator {
   async #follow(name: string, request: RecoveryRequest, depth = 0): Promise<void> {
     const [result] = await this.recover([name], request)
     if (succeeded(result)) return this.#look(5000, [name])
-    if (depth === 2) return
     const lines = result.plan?.next ?? printed(result)
+    // The operator has chosen to give up the copy that may have newer access.
+    if (request.keepsAccess === undefined && lines.at(-1)?.endsWith('add --keep-access=false'))
+      return this.#follow(name, { ...request, keepsAccess: false }, depth)
+    if (depth === 2) return
     const first = /on the machine of member (\w): stop it/.exec(lines[0] ?? '')?.[1]
     if (first !== undefined) {
       await this.#follow(first, {}, depth + 1)

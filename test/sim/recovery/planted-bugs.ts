@@ -60,14 +60,14 @@ export const recoveryBugs: readonly ExplorerBug[] = [
   },
   {
     name: 'a plan ignores access',
-    steps: '3 backup users: kill c, restrict, wait, blackout, recover c local',
+    steps: '3 backup users: kill c, restrict, wait, blackout, old-access c local',
     violation: 'rule 7, access widens unannounced',
     inject: ignoreAccess,
   },
   {
-    name: '--keep-access keeps nothing',
-    steps: '1 backup users: wait, wait, restrict, blackout, keep-access a to',
-    violation: 'rule 7, --keep-access widens access',
+    name: 'a restore keeps no access',
+    steps: '1 backup users: wait, wait, restrict, blackout, recover a to',
+    violation: 'rule 7, access widens by default',
     inject: ignoreAccess,
   },
   {

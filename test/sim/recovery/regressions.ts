@@ -33,7 +33,7 @@ export const regressions = [
     fault: "members of another cluster count towards a peer's quorum",
     seed: 10001492,
     steps:
-      '5 users: prepare a any, restrict, blackout, recover d local, recover d cluster, move e, damage d, restrict, blackout, wipe ade, interrupt a cluster 32, keep-access d local, keep-access c local, restrict',
+      '5 users: prepare a any, restrict, blackout, recover d local, recover d cluster, move e, damage d, restrict, blackout, wipe ade, interrupt a cluster 32, recover d local, recover c local, restrict',
   },
   {
     fault: 'an offer is dropped when a member without a quorum writes the backup',
@@ -51,7 +51,7 @@ export const regressions = [
     fault: 'a join after a return to an earlier state gives up records without naming them',
     seed: 10300776,
     steps:
-      '3 backup auto wal users topics: reassign c, start abc, restrict, blackout, prepare c to, keep-access b any, kill b, restrict, blackout, backup-down, recover a to, backup-down, start abc, damage b',
+      '3 backup auto wal users topics: reassign c, start abc, restrict, blackout, prepare c to, recover b any, kill b, restrict, blackout, backup-down, recover a to, backup-down, start abc, damage b',
   },
   {
     fault: 'two seeds both serve, because one was overtaken before it had a timeline',
@@ -115,7 +115,7 @@ export const regressions = [
     fault: 'of two simultaneous recoveries, the one that opened last is expected to prevail',
     seed: 46000012,
     steps:
-      '5 auto wal users: partition abd, kill c, restrict, blackout, clone b, race, keep-access e cluster, partition abe',
+      '5 auto wal users: partition abd, kill c, restrict, blackout, clone b, race, recover e cluster, partition abe',
   },
   {
     fault: "a running consumer ignores that a restore has brought back an earlier topic's offsets",

@@ -100,11 +100,11 @@ export const steps: Record<string, Step> = {
     stage.operator.recover([...names], requestFor(stage, source), { starts: false }),
   ),
   restrict: step(4, [], ({ site, oracle }) => restrict(site, oracle.serving[0]), 'users'),
-  'keep-access': step(
+  'old-access': step(
     16,
     ['one', 'source'],
     (stage, name, source) =>
-      stage.operator.recover([name], { ...requestFor(stage, source), keepsAccess: true }),
+      stage.operator.recover([name], { ...requestFor(stage, source), keepsAccess: false }),
     'users',
   ),
   race: step(2, [], ({ site, operator }) => operator.recover(site.names, {})),

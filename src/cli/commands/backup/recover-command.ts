@@ -28,7 +28,7 @@ import {
   sourceRows,
 } from '../../output/recovery-printing.js'
 import { printResult } from '../../output/result.js'
-import { pointOf } from '../../parsing/request-flags.js'
+import { booleanOf, pointOf } from '../../parsing/request-flags.js'
 import { serverFlagsIn } from '../../parsing/server-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -72,7 +72,7 @@ export async function runRecover(
   const request: RecoveryRequest = {
     to: archivePointOf(pointOf(command, 'to')),
     timeline: flags.timeline,
-    keepsAccess: flags['keep-access'],
+    keepsAccess: booleanOf('keep-access', flags['keep-access']),
     startKeyFile: own?.keyFile === backups?.keyFile ? undefined : own?.keyFile,
     isDryRun: flags['dry-run'],
     command: printedCommand(

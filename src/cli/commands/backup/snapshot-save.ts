@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import * as v from 'valibot'
 import {
   type BackupKeys,
   encrypt,
@@ -13,15 +12,9 @@ import {
 import { type FileSystem, systemFileSystem } from '../../../base/disk/file-system.js'
 import { memberFileSystem } from '../../../base/disk/inherit-owner.js'
 import { quote } from '../../../base/encoding/quoting.js'
-import {
-  configurationError,
-  hasCode,
-  MetastoreError,
-  messageOf,
-} from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
 import { connectStore, readSnapshot } from '../../../client/index.js'
-import { booleanValue } from '../../../member/configuration/syntax/values.js'
 import {
   type ExportRecords,
   recordsPathOf,
@@ -33,6 +26,7 @@ import { TopicsService } from '../../../wire/generated/services.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { counted, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
+import { booleanOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, stopSignal } from '../shared/client-flags.js'
@@ -67,7 +61,7 @@ export async function saveSnapshot(
   requireFolder(path)
   const keys = await keysForFolder(path, keyFile)
   const key = keys && { keyId: keys.ids[0], keyFile }
-  const includesRecords = readIncludeRecords(command.flags['include-records'])
+  const includesRecords = booleanOf('include-records', command.flags['include-records']) ?? true
   if (command.flags['dry-run']) return printPreview(await previewSave(path, key), command, process)
   const signal = stopSignal(process)
   const store = includesRecords ? connectStore(endpoints, { timeoutMs, ...options }) : undefined
@@ -133,12 +127,6 @@ function requireFolder(path: string): void {
   if (isS3Url(path) || existsSync(`${folder}/`)) return
   const message = `cannot save the snapshot: there is no directory ${quote(folder)}; create or mount it`
   throw new MetastoreError('backup-failed', message)
-}
-
-function readIncludeRecords(text = 'true'): boolean {
-  const { success, output } = v.safeParse(booleanValue(), text)
-  if (success) return output
-  throw configurationError(`--include-records: must be true or false, not ${quote(text)}`)
 }
 
 /** A snapshot that lacks its records must not replace one that has them. */

@@ -11,6 +11,7 @@ import {
 } from '../../../archive/format/index.js'
 import { replayPlan } from '../../../archive/replay/index.js'
 import {
+  isAccessFailure,
   openObject,
   openTarget,
   splitLocation,
@@ -34,30 +35,34 @@ import {
   type AccessState,
   descendsFrom,
   planAccess,
-  rejectIfUnkept,
+  rejectIfPreparedOtherwise,
 } from './plan-access.js'
 import { countSeedLosses } from './plan-losses.js'
 import { isReturn, returnLosses, showsTopics } from './record-losses.js'
 import { fitsInMemory, withScratch } from './scratch.js'
 
-type Findings = { readonly others: AccessState[]; readonly unread: string[] }
+type Findings = {
+  readonly others: AccessState[]
+  readonly unread: string[]
+  readonly blocked: string[]
+}
 
 /** Completes the plans of one run. A replay can take long, so none is repeated. */
 export class SourceReview {
   readonly #run: Run
-  readonly #keepsAccess: boolean
+  readonly #keepsAccess: boolean | undefined
   readonly #read = new Map<string, AccessState>()
   readonly #measured = new Map<string, Spans>()
 
-  constructor(run: Run, keepsAccess: boolean) {
+  constructor(run: Run, keepsAccess: boolean | undefined) {
     this.#run = run
     this.#keepsAccess = keepsAccess
   }
 
   async complete(facts: RecoveryFacts, plan: RecoveryPlan): Promise<RecoveryPlan> {
-    if (plan.action !== 'seed') return this.#keepsAccess ? rejectIfUnkept(facts, plan) : plan
+    if (plan.action !== 'seed') return rejectIfPreparedOtherwise(facts, plan, this.#keepsAccess)
     const found = await this.#look(facts, plan)
-    const checked = planAccess(facts, plan, found, this.#keepsAccess)
+    const checked = planAccess(facts, plan, found, this.#keepsAccess ?? true)
     return checked.action === 'seed' ? this.#withLosses(facts, checked, found) : checked
   }
 
@@ -101,7 +106,7 @@ export class SourceReview {
     const { configured, source: named } = this.#run
     const { backup } = facts
     const local = localState(facts)
-    const found: Findings = { others: earlierRunStates(facts), unread: [] }
+    const found: Findings = { others: earlierRunStates(facts), unread: [], blocked: [] }
     const isLocal = plan.source === 'local'
     if (local && !isLocal) found.others.push(local)
     const end = backup?.kind === 'data' ? backup.history : undefined
@@ -114,7 +119,7 @@ export class SourceReview {
       await this.#addArchive(found, configured, 'the backup', { skipsEnds: hasEnd })
     if (named) await this.#addBeside(found, named)
     const isOlder = ({ history }: AccessState) => own && history && descendsFrom(own, history)
-    if (hasEnd && !isLocal && found.others.every(isOlder))
+    if (hasEnd && !isLocal && !backup?.abandoned && found.others.every(isOlder))
       return { ...found, others: [], source: undefined, isAtEnd: true }
     const source = isLocal
       ? local
@@ -251,18 +256,24 @@ export class SourceReview {
   }
 
   /** A failure is a finding. */
-  #attempt<T>({ unread }: Findings, label: string, read: () => Promise<T>): Promise<T | undefined> {
+  #attempt<T>(
+    { unread, blocked }: Findings,
+    label: string,
+    read: () => Promise<T>,
+  ): Promise<T | undefined> {
     return read().catch((error: unknown) => {
       this.#run.environment.signal?.throwIfAborted()
       const finding = `${label}, which is unreadable (${messageOf(error)})`
-      if (!unread.includes(finding)) unread.push(finding)
+      if (unread.includes(finding)) return undefined
+      unread.push(finding)
+      if (isAccessFailure(error)) blocked.push(finding)
       return undefined
     })
   }
 
   /** What only the counts need may be unreadable without hiding the users. */
   #optional<T>(read: () => Promise<T>): Promise<T | undefined> {
-    return this.#attempt({ others: [], unread: [] }, '', read)
+    return this.#attempt({ others: [], unread: [], blocked: [] }, '', read)
   }
 }
 

@@ -1,14 +1,14 @@
-// What a seed's source does to access, and what `--keep-access` keeps instead. It is pure.
+// Which users and roles a restore serves: the newest that can be read, or its source's. It is pure.
 
 import { type History, isReplaced, newUrlOf } from '../../../archive/format/index.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
 import { hasTurnedAuthOff } from '../ancestry/auth-off.js'
 import { hasWritesOf, isGivenUp } from '../ancestry/compare.js'
-import { isRelated } from '../ancestry/infer.js'
+import { isRelated, mayOverlap } from '../ancestry/infer.js'
 import { compareAccess, describeChanges, listNames } from './access-changes.js'
 import { copiesOf } from './copies.js'
 import type { Contents, RecoveryFacts } from './facts.js'
-import { type RecoveryPlan, type SeedPlan, stop } from './plan.js'
+import { type AccessReport, type RecoveryPlan, type SeedPlan, stop } from './plan.js'
 
 /** The users and roles of one copy of the data. */
 export interface AccessState {
@@ -27,6 +27,8 @@ export interface AccessFacts {
   readonly others: readonly AccessState[]
   /** What could not be read, and why. */
   readonly unread: readonly string[]
+  /** Those of `unread` that are not damaged, and that a key, a permission or a retry may open. */
+  readonly blocked: readonly string[]
   /** Whether the source is where a continuous backup ends. */
   readonly isAtEnd: boolean
 }
@@ -34,55 +36,83 @@ export interface AccessFacts {
 /** A token is valid from its auth revision on, and a copy that was not read may have issued later ones. */
 const authRaise = 1_000_000
 
+const takeSource =
+  "to accept the source's users, passwords and authentication state, add --keep-access=false"
+
+export type AccessChoice =
+  | { readonly access: AccessReport; readonly keptAccess?: AuthContents }
+  | { readonly doubt: string; readonly next: readonly string[] }
+
 export function planAccess(
   facts: RecoveryFacts,
   plan: SeedPlan,
   found: AccessFacts,
   keepsAccess: boolean,
 ): RecoveryPlan {
-  const { source, others } = found
-  const newest = newestOf(source, others)
-  const unread = [...found.unread, ...unreadCopies(facts, plan, [source, ...others])]
+  const blocked = blockedBackups(facts)
+  const ahead = copiesAhead(facts, plan, [found.source, ...found.others])
+  const damaged = facts.local.kind === 'damaged' ? ['the local data, which is damaged'] : []
+  const { prepared } = facts
+  // The run that stored the claim could read the backup, and has made this choice already.
+  const wasCompared =
+    prepared?.kind === 'seed' && prepared.isClaimed && prepared.source === plan.source
+  const choice = chooseAccess(
+    {
+      ...found,
+      unread: [...found.unread, ...blocked, ...damaged, ...ahead],
+      // The end of a backup is at most moments behind the machines that wrote it.
+      blocked: [...found.blocked, ...(wasCompared ? [] : blocked), ...(found.isAtEnd ? [] : ahead)],
+    },
+    keepsAccess,
+  )
+  return 'doubt' in choice ? stop('reject', choice.doubt, choice.next) : { ...plan, ...choice }
+}
+
+export function chooseAccess(found: AccessFacts, keepsAccess: boolean): AccessChoice {
+  const { source, others, unread } = found
+  // A cluster that came back empty has not decided to do without a login.
+  const skipsBlank = keepsAccess && source?.auth.isEnabled
+  const newest = newestOf(
+    source,
+    others.filter((each) => !(skipsBlank && isBlank(each, source))),
+  )
   const unknown = unread.map((each) => `not compared: ${each}`)
+  // The source's ancestry may lack an earlier recovery whose effect nobody has confirmed yet.
+  const wasOn = newest?.auth.isEnabled || hasTurnedAuthOff(newest?.history?.ancestry ?? [])
   const access = { comparedWith: newest?.label, unread, turnsAuthOff: false }
-  const without = "to accept the source's users, roles and authentication state, omit --keep-access"
   if (newest === undefined) {
-    if (keepsAccess && (unread.length > 0 || !isNewest(facts, plan, found))) {
-      return stop('reject', '--keep-access found no newer users and roles to keep', [
-        ...unread.map((each) => `check ${each}`),
-        'run this command on a machine that has newer data, or that reaches a newer backup',
-        without,
-      ])
+    if (keepsAccess && found.blocked.length > 0 && source?.auth.users.length) {
+      const doubt = 'users may have been removed or changed in a copy that cannot be read here'
+      const elsewhere = 'to keep the newest access, run this command where that copy is readable'
+      return { doubt, next: [...checksOf(found.blocked), elsewhere, takeSource] }
     }
     const notes = [
-      keepsAccess
-        ? 'nothing newer than the source was found, so its users, roles and passwords are kept'
-        : 'nothing newer than the source could be read, so later changes to users and roles may be undone, and cannot be listed',
+      'nothing newer than the source could be read, so its users, roles and passwords apply',
       ...(source?.auth.isEnabled === false ? ['the source has authentication off'] : []),
       ...unknown,
     ]
-    return { ...plan, access: { ...access, notes } }
+    return { access: { ...access, notes } }
   }
-  // The source's ancestry may lack an earlier recovery whose effect nobody has confirmed yet.
-  const wasOn = newest.auth.isEnabled || hasTurnedAuthOff(newest.history?.ancestry ?? [])
   const changes = source && compareAccess(newest.auth, source.auth)
-  const doubt = source && doubtAbout(newest, source)
-  if (!keepsAccess) {
+  if (!keepsAccess || isBlank(newest, source)) {
     const lines = changes ? describeChanges(changes) : ['any users, passwords and roles may revert']
-    const advice = changes?.widens === false ? [] : 'to keep the newest access, add --keep-access'
     const notes = [
       ...(lines.length > 0 ? lines : ['no user, password or permission differs']),
       ...unknown,
-      ...[doubt ?? advice].flat(),
     ]
     const turnsAuthOff = wasOn && source?.auth.isEnabled === false
-    return { ...plan, access: { ...access, changes, notes, turnsAuthOff } }
+    return { access: { ...access, changes, notes, turnsAuthOff } }
   }
   if (source === undefined) {
-    const checks = unread.map((each) => `check ${each}`)
-    return stop('reject', '--keep-access cannot tell whether the source is the newer state', checks)
+    const doubt = `the source cannot be read, so its access cannot be compared with ${newest.label}`
+    return { doubt, next: [...checksOf(unread), takeSource] }
   }
-  if (doubt !== undefined) return stop('reject', doubt, [without])
+  const doubt = doubtAbout(newest, source)
+  if (doubt !== undefined)
+    return {
+      doubt,
+      next: [`to keep that access with its data, recover from ${newest.label}`, takeSource],
+    }
   const highest = Math.max(...[source, ...others].map((each) => each.auth.revision))
   const droppedUsers = changes?.returningUsers ?? []
   const notes = [
@@ -90,12 +120,21 @@ export function planAccess(
     `authentication stays ${newest.auth.isEnabled ? 'on' : 'off'}`,
     ...listNames('users that only the source has are dropped', droppedUsers),
     ...unknown,
+    ...(changes && describeChanges(changes).length > 0 ? [takeSource] : []),
   ]
   return {
-    ...plan,
     access: { ...access, notes, droppedUsers, turnsAuthOff: wasOn && !newest.auth.isEnabled },
     keptAccess: { ...newest.auth, revision: highest + authRaise },
   }
+}
+
+function checksOf(copies: readonly string[]): string[] {
+  return copies.map((each) => `check ${each}`)
+}
+
+/** Whether it has no users, and nothing shows that it has removed those of the source. */
+function isBlank(state: AccessState, source: AccessState | undefined): boolean {
+  return state.auth.users.length === 0 && !(source && hasLaterAuth(state, source))
 }
 
 /**
@@ -103,20 +142,33 @@ export function planAccess(
  * higher one therefore does not descend from it, and may predate a removal.
  */
 function doubtAbout(newest: AccessState, source: AccessState): string | undefined {
-  if (hasLaterAuth(newest, source) || !compareAccess(source.auth, newest.auth).widens)
-    return undefined
   const turnsOff = source.auth.isEnabled && !newest.auth.isEnabled
   const effect = turnsOff ? 'turn authentication off' : 'widen access'
-  return `--keep-access would ${effect}, because ${newest.label} may be older than the source`
+  const keeping = `keeping the access of ${newest.label} would ${effect}`
+  if (!hasLaterAuth(newest, source) && compareAccess(source.auth, newest.auth).widens)
+    return `${keeping}, and it may be older than the source`
+  return turnsOff && !isSameCluster(newest, source)
+    ? `${keeping}, and it may be of another cluster`
+    : undefined
 }
 
-/** `--keep-access` must not pass for a recovery that an earlier run has prepared without it. */
-export function rejectIfUnkept({ prepared }: RecoveryFacts, plan: RecoveryPlan): RecoveryPlan {
+function isSameCluster(a: AccessState, b: AccessState): boolean {
+  if (a.history && b.history && isRelated(a.history, b.history)) return true
+  return mayOverlap(a.contents?.memberIds ?? [], b.contents?.memberIds ?? [])
+}
+
+/** A `--keep-access` that contradicts what an earlier run has prepared must not pass unnoticed. */
+export function rejectIfPreparedOtherwise(
+  { prepared }: RecoveryFacts,
+  plan: RecoveryPlan,
+  keepsAccess: boolean | undefined,
+): RecoveryPlan {
   const isPrepared = plan.action === 'nothing' && plan.start === 'seed'
-  if (!isPrepared || prepared?.kind !== 'seed' || !prepared.isDeliberate || prepared.access)
-    return plan
-  return stop('choose', "this member is already prepared to start with its source's access", [
-    'repeat its --from or --to, with --keep-access',
+  if (!isPrepared || prepared?.kind !== 'seed' || !prepared.isDeliberate) return plan
+  if (keepsAccess === undefined || keepsAccess === (prepared.access !== undefined)) return plan
+  const whose = keepsAccess ? "its source's" : 'the newest'
+  return stop('choose', `this member is already prepared to start with ${whose} access`, [
+    `repeat its --from or --to, with --keep-access${keepsAccess ? '' : '=false'}`,
   ])
 }
 
@@ -162,34 +214,28 @@ function newestOf(
   return newer.sort((a, b) => Number(isOutdated(a)) - Number(isOutdated(b)) || rank(a, b))[0]
 }
 
-/** Whether anything shows that the source is the cluster's last state, and not merely the last one found. */
-function isNewest({ local }: RecoveryFacts, plan: SeedPlan, found: AccessFacts): boolean {
-  const { source, others, isAtEnd } = found
-  if (isAtEnd) return true
-  if (plan.source === 'local' && local.kind === 'data' && local.members.length === 1) return true
-  return source !== undefined && others.some((each) => each.history && follows(each, source))
+function blockedBackups({ named, backup }: RecoveryFacts): string[] {
+  const moved = named?.abandoned ?? backup?.abandoned
+  return [
+    ...(moved ? [`the backup at ${newUrlOf(moved)}, which has replaced the abandoned one`] : []),
+    ...(backup?.kind === 'unreachable' || backup?.kind === 'locked'
+      ? [`the backup, which is ${backup.kind}`]
+      : []),
+  ]
 }
 
 /** Other machines tell how far their data goes, but never their users. */
-function unreadCopies(
+function copiesAhead(
   facts: RecoveryFacts,
   plan: SeedPlan,
   states: readonly (AccessState | undefined)[],
 ): string[] {
-  const { local, backup } = facts
+  const { backup } = facts
   const known = states.flatMap((each) => each?.history ?? [])
   if (plan.source === 'backup' && !facts.named && backup?.kind === 'data')
     known.push(backup.history)
-  const ahead = copiesOf(facts)
+  return copiesOf(facts)
     .filter(({ kind }) => kind === 'peer' || kind === 'offer')
     .filter(({ history }) => !known.some((each) => hasWritesOf(each, history)))
-  const moved = facts.named?.abandoned ?? backup?.abandoned
-  return [
-    ...(moved ? [`the backup at ${newUrlOf(moved)}, which has replaced the abandoned one`] : []),
-    ...(local.kind === 'damaged' ? ['the local data, which is damaged'] : []),
-    ...(backup?.kind === 'unreachable' || backup?.kind === 'locked'
-      ? [`the backup, which is ${backup.kind}`]
-      : []),
-    ...ahead.map(({ label }) => `${label}, which may have later changes`),
-  ]
+    .map(({ label }) => `${label}, which may have later changes`)
 }

@@ -59,10 +59,9 @@ function unlessUnknown(facts: RecoveryFacts): Wait | undefined {
 
 export function planWithoutBackup({ prepared, command }: RecoveryFacts, remedy: string): Wait {
   const source = prepared?.kind === 'seed' && prepared.source !== 'local' ? 'backup' : 'local'
-  const keep = prepared?.kind === 'seed' && prepared.access ? ' --keep-access' : ''
   return awaitProof(
     ['the backup cannot be used'],
-    `${remedy}.\n${advise('continue-without-backup', { command, source, keep })}`,
+    `${remedy}.\n${advise('continue-without-backup', { command, source })}`,
   )
 }
 

@@ -31,7 +31,7 @@ export interface SeedPlan extends Explained {
   readonly isRestored?: boolean
   /** Unset when a starting member repeats the plan: it never gives up a write, so it cannot widen access. */
   readonly access?: AccessReport
-  /** What `--keep-access` puts in place of the source's users and roles. It has password hashes. */
+  /** The newest users and roles, which replace the source's. It has password hashes. */
   readonly keptAccess?: AuthContents
   /** Unset when a starting member repeats the plan. */
   readonly losses?: Losses
@@ -43,7 +43,7 @@ export interface AccessReport {
   readonly comparedWith: string | undefined
   /** Undefined if there is no comparison, or if the newest access is kept. */
   readonly changes?: AccessChanges | undefined
-  /** The users of the source that `--keep-access` does not keep. */
+  /** The users of the source that the newest access lacks. */
   readonly droppedUsers?: readonly string[] | undefined
   /** The copies that may be newer still. */
   readonly unread: readonly string[]

@@ -32,7 +32,7 @@ export interface RecoveryRequest {
     | undefined
   readonly to?: Point | undefined
   readonly timeline?: string | undefined
-  /** Keeps the newest users, roles and authentication state that can be read. */
+  /** Keeps the newest users, roles and authentication state that can be read. Default: true. */
   readonly keepsAccess?: boolean | undefined
   /** The key file that the member starts with, if this run has another for its backup. */
   readonly startKeyFile?: string | undefined
@@ -118,7 +118,7 @@ export async function recover(
 }
 
 async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery> {
-  const { isDryRun, confirm, keepsAccess = false } = request
+  const { isDryRun, confirm, keepsAccess } = request
   const { configuration, environment, register } = run
   const review = new SourceReview(run, keepsAccess)
   let facts = await look(run)

@@ -6,7 +6,7 @@ import { startMember } from '../../../support/member-process.js'
 import { runLine } from '../../../support/run-command.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 
-test('recover names what a snapshot does to access, and --keep-access prevents it', async () => {
+test('recover keeps the newest access, and names what --keep-access=false would do', async () => {
   await using folder = await temporaryFolder('recover')
   const [dataDirectory, file, key] = ['data', 'saved.db', 'jwt.key'].map((name) =>
     join(folder.path, name),
@@ -39,29 +39,28 @@ test('recover names what a snapshot does to access, and --keep-access prevents i
   }
   const recover = (more: string, directory = dataDirectory) =>
     runLine(`recover --data-dir ${directory} ${peerFlag} --from ${file} ${more}`, {})
-  const { out } = await recover('--dry-run')
+  const { out } = await recover('--keep-access=false --dry-run')
   expect(out).toContain(`Access, compared with the local data:
   authentication is turned off, so anyone who can connect reads and writes every key
   removed users return, with working certificates: "former"
   passwords revert for: "root"
-  to keep the newest access, add --keep-access
 `)
-  expect(JSON.parse((await recover('--dry-run --json')).out).access).toMatchObject({
+  expect(
+    JSON.parse((await recover('--keep-access=false --dry-run --json')).out).access,
+  ).toMatchObject({
     comparedWith: 'the local data',
     kept: false,
     changes: { authentication: 'off', returningUsers: ['former'], passwords: ['root'] },
   })
   const elsewhere = join(folder.path, 'empty')
-  expect(await recover('--keep-access --yes', elsewhere)).toMatchObject({
-    code: 1,
-    out: expect.stringContaining('omit --keep-access'),
-  })
+  expect((await recover('--keep-access --dry-run')).out).toContain('Access, as in the local data')
+  expect(await recover('--keep-access=no-such --yes')).toMatchObject({ code: 2 })
   expect(await recover('--yes', elsewhere)).toMatchObject({
     code: 0,
     out: expect.stringContaining('nothing newer than the source could be read'),
   })
 
-  const kept = await recover('--keep-access --yes --json')
+  const kept = await recover('--yes --json')
   expect(JSON.parse(kept.out).access).toEqual({
     comparedWith: 'the local data',
     kept: true,
@@ -71,6 +70,7 @@ test('recover names what a snapshot does to access, and --keep-access prevents i
       expect.stringContaining('are kept'),
       'authentication stays on',
       expect.stringContaining('dropped: "former"'),
+      expect.stringContaining('add --keep-access=false'),
     ],
   })
   await using member = await startMember({ engine: 'level', dataDirectory, flags })

@@ -61,17 +61,54 @@ const copy = (origin: string, ...given: Parameters<typeof snapshot>): AccessStat
 const off = { isEnabled: false, revision: 1, users: [], roles: [] }
 
 function plan(keepsAccess: boolean, source: AccessState | undefined, ...others: AccessState[]) {
-  const facts = { local: { kind: 'empty' }, peers: [], name: 'a', peerUrls: [] }
+  return planWith({}, keepsAccess, source, ...others)
+}
+
+function planWith(
+  given: object,
+  keepsAccess: boolean,
+  source: AccessState | undefined,
+  ...others: AccessState[]
+) {
+  const facts = { local: { kind: 'empty' }, peers: [], name: 'a', peerUrls: [], ...given }
   const seed = { action: 'seed', source: 'snapshot' } as SeedPlan
-  const found = { source, others, unread: [], isAtEnd: false }
+  const found = { source, others, unread: [], blocked: [], isAtEnd: false }
   return planAccess(facts as unknown as RecoveryFacts, seed, found, keepsAccess) as SeedPlan
 }
 
-test('older copies give no all-clear, and nothing to keep', () => {
+test("the source's access applies if every other copy is older", () => {
   const states = [snapshot('source', 9), copy('x', 'older', 4, { revision: 3 })] as const
-  expect(plan(false, ...states).access.notes[0]).toContain('nothing newer')
-  expect(plan(true, ...states).reason).toContain('found no newer users')
-  expect(plan(true, states[0], copy('x', 'equal', 9)).action).toBe('seed')
+  const { access, keptAccess } = plan(true, ...states)
+  expect([access.notes[0], keptAccess]).toEqual([
+    expect.stringContaining('nothing newer'),
+    undefined,
+  ])
+})
+
+test('a backup that cannot be read stops a source with users, and damage does not', () => {
+  const [locked, source] = [{ backup: { kind: 'locked' } }, snapshot('source', 9)]
+  expect(planWith(locked, true, source)).toMatchObject({
+    action: 'reject',
+    next: [
+      'check the backup, which is locked',
+      expect.any(String),
+      expect.stringMatching(/=false$/),
+    ],
+  })
+  expect(planWith(locked, false, source).action).toBe('seed')
+  expect(planWith(locked, true, snapshot('source', 9, off)).action).toBe('seed')
+  expect(planWith({ local: { kind: 'damaged' } }, true, source).action).toBe('seed')
+})
+
+test("another cluster's data does not turn authentication off", () => {
+  const of = (id: bigint, state: AccessState) => ({
+    ...state,
+    contents: { end: { index: 1, term: 1, revision: state.revision, timeMs: 0 }, memberIds: [id] },
+  })
+  const source = of(1n, snapshot('source', 3))
+  const local = copy('x', 'local', 9, { isEnabled: false, revision: 8 })
+  expect(plan(true, source, of(2n, local)).reason).toContain('may be of another cluster')
+  expect(plan(true, source, of(1n, local)).keptAccess.isEnabled).toBe(false)
 })
 
 test('a later decision to disable authentication is kept, and voids every token', () => {
@@ -82,15 +119,15 @@ test('a later decision to disable authentication is kept, and voids every token'
 
 test('a cluster that came back empty does not open the store', () => {
   const [source, empty] = [copy('x', 'source', 3), copy('y', 'empty', 50, off)]
-  expect(plan(true, source, empty).reason).toContain('would turn authentication off')
+  expect(plan(true, source, empty)).not.toHaveProperty('keptAccess')
+  expect(plan(true, source, empty).action).toBe('seed')
   expect(plan(false, source, empty).action).toBe('seed')
   expect(plan(true, source, empty, copy('x', 'end', 9)).access.comparedWith).toBe('end')
 })
 
 test('a cluster without keys still counts if it requires a login', () => {
-  const { access } = plan(false, copy('x', 'source', 9, off), copy('y', 'fresh', 1))
-  expect(access.turnsAuthOff).toBe(true)
-  expect(access.notes.at(-1)).toContain('--keep-access')
+  const { keptAccess } = plan(true, copy('x', 'source', 9, off), copy('y', 'fresh', 1))
+  expect(keptAccess.isEnabled).toBe(true)
 })
 
 test('a snapshot from before an earlier restore is not newer', () => {
@@ -108,7 +145,7 @@ test('a copy from before an automatic restore does not bring a removed user back
   const old = (given: Partial<AuthContents>) => copy('x', 'the old disk', 9, given)
   const users = [...auth().users, user('eve')]
   expect(plan(true, restored, old({ users })).reason).toContain('would widen access')
-  expect(plan(false, restored, old({ users })).access.notes.at(-1)).toContain('may be older')
+  expect(plan(false, restored, old({ users })).action).toBe('seed')
   expect(plan(true, restored, old({ users, revision: 7 })).keptAccess.users).toEqual(users)
-  expect(plan(true, restored, old({ users: [] })).keptAccess.users).toEqual([])
+  expect(plan(true, restored, old({ users: [user('ann', 'hash')] })).keptAccess).toBeDefined()
 })
