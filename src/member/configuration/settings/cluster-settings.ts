@@ -21,7 +21,7 @@ export const clusterSettings = {
     description: 'Comma-separated URLs to listen on for peers',
     defaultText: '',
     defaultNote:
-      'http://localhost:2380; a single-member cluster listens only once a member is added',
+      'http://localhost:2380; a single-member cluster listens there, or on an unprotected address, only once a member is added',
     schema: emptyOr(listenUrls()),
     field: 'listenPeerUrls',
     option: { name: 'listenPeerUrls', type: 'string' },
