@@ -211,7 +211,7 @@ async function checkReplacement(reader: Reader): Promise<void> {
 async function checkWebUi(reader: Reader): Promise<void> {
   const output = await reader.follow('Open the web UI')
   const browser = {
-    ca: readFileSync(reader.at('admin/ca.crt')),
+    ca: readFileSync(reader.at('browser-ca.crt')),
     pfx: readFileSync(reader.at('ann.p12')),
     passphrase: /password\W+(\S+)$/im.exec(output)?.[1],
   }

@@ -78,7 +78,7 @@ const cert = {
     {
       name: 'browser',
       summary: "Write a user's client certificate as a PKCS#12 file, and print its password",
-      details: revokesNothing,
+      details: `Also writes browser-ca.crt, a CA that is valid only for the members' hosts. ${revokesNothing}`,
       operands: [user],
       flags: sharedFlags,
     },

@@ -10,14 +10,8 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readCluster, readPlan, updatePlan } from './admin-folder.js'
 import { readBackupKey } from './backup-key.js'
-import {
-  adminFolder,
-  checkName,
-  parseMember,
-  parseSans,
-  urlOf,
-  withMember,
-} from './cluster-plan.js'
+import { extendBrowserCa, writeBrowserCa } from './browser-ca.js'
+import { checkName, parseMember, parseSans, urlOf, withMember } from './cluster-plan.js'
 import {
   clientIdentity,
   configFileName,
@@ -99,6 +93,7 @@ export async function issueMember(
         `  ${start}`,
       ]
   const notes = updated.map((path) => `Updated initial-cluster in ${path}.`)
+  notes.push(...(await extendBrowserCa(directory, { ...cluster, plan }, before)))
   if (copied.length > 0) notes.unshift(`As in ${siblings[0]}: ${copied.join(', ')}.`)
   await report(command, process, result, [...notes, ...nextSteps])
 }
@@ -108,7 +103,7 @@ async function issueUser(command: Subcommand<'cert client' | 'cert browser'>) {
   const { directory, validity, cluster } = openCluster(command)
   const identity = await clientIdentity(cluster, user, validity)
   const { plan, ca } = cluster
-  return { user, directory, plan, identity, trusted: ca.cert, expires: validity.notAfter }
+  return { user, directory, cluster, plan, identity, trusted: ca.cert, expires: validity.notAfter }
 }
 
 /** Like {@link issueUser}, but also works during a rotation, and then has notes on it. */
@@ -164,18 +159,19 @@ export async function issueBrowser(
   command: Subcommand<'cert browser'>,
   process: CommandProcess,
 ): Promise<void> {
-  const { user, directory, plan, identity, expires } = await issueUser(command)
-  const { token, members } = plan
+  const { user, directory, cluster, identity, expires } = await issueUser(command)
+  const { token, members } = cluster.plan
   const password = randomBytes(12).toString('hex')
   const { pkcs12 } = await import('./pkcs12.js')
   const file = await pkcs12(identity, `${user} (metastore ${token})`, password)
   const name = `${user}.p12`
   await createEntries(directory, new Map([[name, file]]))
-  const result = { user, path: join(directory, name), password, expires }
+  const caPath = await writeBrowserCa(directory, cluster)
+  const result = { user, path: join(directory, name), caPath, password, expires }
   warnOfRoot(user, result.path, process)
   await report(command, process, result, [
     `Password: ${password}`,
-    `Import it into your browser, trust the CA in ${join(directory, adminFolder, 'ca.crt')}, and open:`,
+    `Import it into your browser, trust the CA in ${caPath}, and open:`,
     ...members.slice(0, 1).map((member) => `  ${urlOf(member, 'client')}/`),
   ])
 }

@@ -47,24 +47,31 @@ export async function createCas(label: string, nowMs: number): Promise<Omit<Clus
   return { ca: await create('CA'), peerCa: await create('peer CA') }
 }
 
+function peerHosts(plan: ClusterPlan, member: PlannedMember): string[] {
+  return [...new Set([member.host, ...plan.sans, ...member.sans])]
+}
+
+export function serverHosts(plan: ClusterPlan, member: PlannedMember): string[] {
+  return [...new Set([...peerHosts(plan, member), ...loopbackNames])]
+}
+
 export async function memberFolder(
   { plan, ca, peerCa, backupKey }: Cluster,
   member: PlannedMember,
   validity: Validity,
 ): Promise<Folder> {
-  const hosts = [...new Set([member.host, ...plan.sans, ...member.sans])]
   const server = await issueCertificate({
     // With the space, it is no name that `cert client` accepts for a user.
     commonName: `member ${member.name}`,
     purpose: 'server',
-    hosts: [...new Set([...hosts, ...loopbackNames])],
+    hosts: serverHosts(plan, member),
     issuer: ca,
     ...validity,
   })
   const peer = await issueCertificate({
     commonName: member.name,
     purpose: 'peer',
-    hosts,
+    hosts: peerHosts(plan, member),
     issuer: peerCa,
     ...validity,
   })
