@@ -166,6 +166,7 @@ const portable = [
   'src/domain/keys/paging.ts',
   ...listFiles('src/client/rollout/state', () => true),
   'src/domain/keys/secrets.ts',
+  ...listFiles('src/domain/keys/secrets', () => true),
   'src/domain/keys/consumer-offsets.ts',
   'src/domain/keys/client-keys.ts',
   'src/domain/keys/topic-names.ts',

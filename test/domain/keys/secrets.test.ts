@@ -9,7 +9,7 @@ describe('looksSecret', () => {
       db/password DB_PASS apiKey APIKey apikey client-secret tls.key tls/key secrets/x credentials
       privateKey PGPASSWORD password2 MYSQL_PWD GITHUB_TOKEN authtoken tokens/alice api_keys/0
       AWS_SECRET_ACCESS_KEY STRIPE_KEY server-key.pem ssh/id_rsa DBPassword headers/Authorization
-      APP_KEYS app/keys SLACK_WEBHOOK alerts/webhookUrl webhook/url`)
+      APP_KEYS app/keys SLACK_WEBHOOK alerts/webhookUrl webhook/url secrets/token_ttl`)
     expect(names.filter((name) => !looksSecret(name))).toEqual([])
   })
 
@@ -17,7 +17,8 @@ describe('looksSecret', () => {
     const names = words(`
       tokenizer max_tokens maxTokens tokens_per_minute passthrough bypass compass cache/key_prefix
       public_key ssh/publicKey id_rsa.pub secretary monkey keyboard key keys/a app/key1 sort_key
-      author db/host max_keys public_keys webhook/timeout WEBHOOK_RETRIES`)
+      author db/host max_keys public_keys webhook/timeout WEBHOOK_RETRIES
+      token_ttl accessTokenExpiresIn PASSWORD_MIN_LENGTH AUTH_ENABLED`)
     expect(names.filter(looksSecret)).toEqual([])
   })
 })
@@ -82,6 +83,88 @@ describe('maskSecrets', () => {
   ])('masks %s = %j', (key, value, masked) => {
     expect(maskSecrets(key, value)).toBe(masked)
   })
+
+  // Each § stands for the secret, and for its mask.
+  it.each([
+    'postgres://app:§@db/app',
+    'https://app:§@host/team/@ada',
+    'serve --user app --password § --port 1',
+    'serve \\\n  --api-key \\\n  § \\\n  --port 1',
+    '{"command":"serve --password §","port":1}',
+    '["serve", "--token", "§", "--port", "1"]',
+    'args: [--password, §, --port]',
+    'args:\n  - --password\n  - §\n  - --port',
+    'REDIS_AUTH=§\nHASH_SALT=§\nAUTH_ENABLED=true',
+    '{"auths":{"a.test":{"auth":"§"}}}',
+    'db: {password: §, port: 1}',
+    'db = { user = "it\'s", password = §, port = 1 }',
+    "{'db': {'password': §}}",
+    'env: [{name: DB_PASS, value: §}, {name: A, value: b}]',
+    'CONFIG=\'{"password":"§"}\'',
+    'tls:\n  key: §\n  ca: a',
+    '[secrets]\nstripe = §\n[db]\nport = 1',
+    '- password: §\n  port: 1',
+    JSON.stringify({ a: JSON.stringify({ b: '{"password":§}', port: 1 }) }),
+    JSON.stringify({ file: 'a: 1\npassword: §\nb: 2' }),
+    `config: ${JSON.stringify('{"password":§}')}\nport: 1`,
+    '<db><password>§</password><port>1</port></db>',
+    '<add key="DbPassword" value="§"/><add key="Host" value="a"/>',
+    '<name>db.password</name>\n<value>§</value>',
+    '<db>Password=§;Server=a</db>',
+    'curl -H "Authorization: §" -H "X-Api-Key: §" -u app:§ a.test',
+    'Bearer §',
+    'mysql -u app -p§ shop',
+    'port 6379\nrequirepass §',
+  ])('masks the secret in %j', (shape) => {
+    expect(maskSecrets('a', shape.replaceAll('§', 'tulip/41+x'))).toBe(
+      shape.replaceAll('§', '********'),
+    )
+  })
+
+  it.each([
+    'token = """\na"\nb"""',
+    "token = '''\na\n'''",
+    'token = "a\nb"',
+    'token = a\\\nb',
+    'token = [\n"a",\n]',
+    'tokens:\n- a\n \n- b',
+  ])('masks all lines of %j', (setting) => {
+    expect(maskSecrets('a', `${setting}\nport = 1`)).toMatch(/^\w+(?: = |:)\*{8}\nport = 1$/)
+  })
+
+  it.each([
+    ['REDIS_AUTH', 'tulip41', '********'],
+    ['db', 'postgres://app:12/a@b@db/app', 'postgres://app:********@db/app'],
+    ['session', 'eyJhIjoxfQ.eyJiIjoyfQ.c2ln', '********'],
+    ['USE_AUTH', 'true', undefined],
+    ['services/auth', 'http://auth:8080', undefined],
+    ['app/auth', '{"enabled":true}', undefined],
+    ['app/auth', 'enabled: true\nmode: a', undefined],
+  ])('judges %s = %j by its value', (key, value, masked) => {
+    expect(maskSecrets(key, value)).toBe(masked)
+  })
+
+  it.each([
+    'auth:\n  enabled: true\nauthor: ada\ntoken_ttl: 60\nsmtp_auth: login',
+    '{"auth": {"mode": "oidc"}, "db": {"auth": false}}',
+    'https://shop.test:8443/team/@ada http://[::1]:80/a@b postgres://db:5432/a?user=b@c',
+    'login --password-stdin a --password --port 1 --token-file /a --no-password db --auth none',
+    'usage: login <user> <password>',
+    'Use Bearer authentication',
+    'tolerations:\n  - key: disk\n    value: ssd',
+  ])('leaves %j readable', (value) => {
+    expect(maskSecrets('a', value)).toBeUndefined()
+  })
+
+  // Quadratic work on any of these takes longer than the test's timeout.
+  it.each(['<password>', '://a:', '--token,', '{token:', 'token=[\n', ' \n', 'eyJ', '"\\'])(
+    'scans many repeats of %j',
+    (unit) => {
+      expect(maskSecrets('a', `token=x\nb ${unit.repeat(300_000 / unit.length)}`)).toMatch(
+        /^token=\*{8}\nb/,
+      )
+    },
+  )
 
   it('marks only the secrets that changed in a diff', () => {
     const [before, after] = ['{"pass":1,"token":2}', '{"pass":1,"token":3}']

@@ -1,0 +1,132 @@
+// Finds secrets within a line: in URLs, connection strings, command lines and HTTP headers.
+
+import { namesSecret } from './names.js'
+import type { Span } from './span.js'
+
+const parameterNames = /(?<=[?&;,"' \t=>(])([\w.-]{1,200})=(?!=)/g
+/** The next argument follows a space, a comma or a YAML list's dash, and is no flag or shell operator. */
+const flagNames =
+  /(?<![^\s"'[,=])--?([a-z][\w.-]{0,200})(["']?,\s*|["']?\r?\n[ \t]*- +|[ \t]+(?:\\\r?\n[ \t]*)?)(?!["']?-|[\s|&<>\\])/gi
+const plainFlags = /^(?:no|ask|prompt|show|mask)-|[-_.](?:file|path|dir|stdin|env|name)$/i
+const quotedArgument = String.raw`"(?:[^"\\\r\n]|\\.){0,4000}"|'[^'\r\n]{0,4000}'`
+const argumentValues = {
+  word: new RegExp(String.raw`${quotedArgument}|[^ \t\r\n]{1,4000}`, 'y'),
+  inJson: /'[^'"\r\n]{0,4000}'|[^ \t\r\n"]{1,4000}/y,
+  item: new RegExp(String.raw`${quotedArgument}|[^,\]\r\n]{1,4000}`, 'y'),
+  line: /.+/y,
+}
+const referenceDefaults = /\$\{([\w.-]{1,200}):-([^}]*)/dg
+const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
+const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
+/** With these schemes, a user without a real password is a token. */
+const urlTokens = /(?:https?|wss?|nats|rediss?):\/\/([^ \t\r\n/:"?#,]+)(?::|:x-oauth-basic)?@/dgi
+/** What follows a host such as `hooks.slack.com`, a path such as `/api/webhooks/`, or a bot's ID. */
+const webhookPaths =
+  /https?:\/\/(?:[\w.:/-]{0,200}?\b(?:web)?hooks?(?:\.[\w.:-]{1,200})?\/|api\.telegram\.org\/bot\d+:)([\w.~%@/?&=+-]+)/dgi
+/** Go's MySQL driver: `user:password@tcp(host)/db`, or `user:password@/db`. */
+const dsnPasswords =
+  /(?:^|[\s"'=])[\w.-]{1,200}:(?!\/\/)([^\s"]{1,200})@(?:(?:tcp[46]?|unix)\(|\/)/dg
+/** Oracle's JDBC driver: `jdbc:oracle:thin:user/password@host`. */
+const oraclePasswords = /jdbc:oracle:\w{1,10}:[\w$#]{1,200}\/(\S{1,200})@/dg
+/** A password with a slash. Digits before the slash are a port, as in `https://host:8443/@ada`. */
+const slashedPasswords =
+  /:\/\/[^ \t\r\n/:"[]*:(?!(?:\d{1,5}|\$\{?\w{1,200}\}?)[/,;?#]|[/\\])((?:(?!:\/\/)[^ \t\r\n"@]){1,1000})@/dg
+/** A database's path has no "@", so the password extends to the last one before any parameter. */
+const databasePasswords =
+  /(?:postgres(?:ql)?|mysql|mariadb|mongodb|rediss?|amqps?)(?:\+\w{1,20})?:\/\/[^ \t\r\n/:"[]*:((?:(?!:\/\/|[?;&]\w{1,40}=)[^ \t\r\n"]){1,1000})@/dgi
+const headers =
+  /\b(?:authorization|(?<=["'-])cookie|(?:x-[\w-]{0,40}|private-|api-)(?:token|secret|(?<=api-?|auth-|access-)key)):[ \t]*([^ \t"'\r\n][^"'\r\n]*)/dgi
+/** Without a digit, it is more likely prose. */
+const bearerTokens = /\bBearer (?=[\w.~+/-]{0,200}\d)([\w.~+/=-]{6,})/dg
+const webTokens = /(?<![\w-])(eyJ[\w-]+\.eyJ[\w-]+\.[\w-]+)/dg
+/** Short flags, which mean a password only to these programs. */
+const programPasswords =
+  /\b(?:(?:curl|etcdctl|metastore)\b.{0,300}? (?:-u|--user)[ =]["']?[^\s:"]{1,200}:|(?:mysql(?:dump|admin)?|mariadb)(?= ).{0,300}? -p|redis-cli\b.{0,300}? -a |sshpass -p ?)('[^'\r\n]{1,200}'|(?<![:p])"[^"\r\n]{1,200}"|[^ \t\r\n"']+)/dg
+const redisPasswords = /^[ \t]*(?:requirepass|masterauth)[ \t]+([^\s=:].*)/dgm
+const secretPatterns = [
+  slashedPasswords,
+  databasePasswords,
+  headers,
+  bearerTokens,
+  webTokens,
+  programPasswords,
+  redisPasswords,
+  privateKeys,
+  urlPasswords,
+  urlTokens,
+  webhookPaths,
+  dsnPasswords,
+  oraclePasswords,
+]
+
+/** Matches a value in quotes or ODBC's braces, or else one without any of the characters in `ends`. */
+function parameterValue(doubleQuoted: string, ends: string): RegExp {
+  const singleQuoted = `'(?:[^'"\\r\\n]|''){0,4000}'`
+  const bare = String.raw`(?:[^${ends}\r\n;"\\]+|\\.){1,1000}`
+  const braced = String.raw`\{(?:[^}"\r\n]|\}\}){0,4000}(?:${bare})?`
+  return new RegExp([doubleQuoted, singleQuoted, braced, bare].join('|'), 'y')
+}
+
+const parameterValuesWith = (doubleQuoted: string) => ({
+  afterSemicolon: parameterValue(doubleQuoted, ''),
+  other: parameterValue(doubleQuoted, ' \t&'),
+})
+
+const parameterValues = {
+  inText: parameterValuesWith(String.raw`"(?:[^"\\\r\n]|\\.|""){0,4000}"?`),
+  // A double quote ends the string that holds the parameter.
+  inJson: parameterValuesWith('(?!)'),
+}
+
+/** Finds `password=x` within a line, as in a URL's query or a connection string. */
+function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
+  const values = isJson ? parameterValues.inJson : parameterValues.inText
+  let end = 0
+  for (const { 0: head, 1: name = '', index } of text.matchAll(parameterNames)) {
+    const start = index + head.length
+    if (index < end || !namesSecret(name, text, start)) continue
+    // Between semicolons, a value can contain spaces and "&".
+    const value = text[index - 1] === ';' ? values.afterSemicolon : values.other
+    value.lastIndex = start
+    if (!value.test(text)) continue
+    end = value.lastIndex
+    yield { start, end, name }
+  }
+}
+
+/** Finds the default of a reference to a secret, as in `${DB_PASSWORD:-x}`. */
+function* defaultSecrets(text: string): Generator<Span> {
+  for (const { 1: name = '', indices } of text.matchAll(referenceDefaults)) {
+    const [start, end] = indices?.[2] ?? [0, 0]
+    if (end > start && namesSecret(name, text, start)) yield { start, end, name }
+  }
+}
+
+/** Finds the argument after a flag such as `--password`, in a command line or an array. */
+function* argumentSecrets(text: string, isJson: boolean): Generator<Span> {
+  let end = 0
+  for (const { 0: head, 1: name = '', 2: separator = '', index } of text.matchAll(flagNames)) {
+    const start = index + head.length
+    if (index < end || plainFlags.test(name) || !namesSecret(name, text, start)) continue
+    const isItem = separator.includes(',')
+    let value = isJson ? argumentValues.inJson : argumentValues.word
+    if (isItem) value = argumentValues.item
+    else if (separator.includes('- ')) value = argumentValues.line
+    value.lastIndex = start
+    if (!value.test(text)) continue
+    end = value.lastIndex
+    yield { start, end, name, isJson: isItem && text[start] === '"' }
+  }
+}
+
+export function* patternSecrets(text: string, isJson: boolean): Generator<Span> {
+  yield* parameterSecrets(text, isJson)
+  yield* argumentSecrets(text, isJson)
+  yield* defaultSecrets(text)
+  for (const pattern of secretPatterns) {
+    for (const { indices } of text.matchAll(pattern)) {
+      const [start, end] = indices?.at(-1) ?? [0, 0]
+      yield { start, end, name: '' }
+    }
+  }
+}
