@@ -1,6 +1,7 @@
 import { excerpt } from '../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../base/errors/errors.js'
 import { isPromise } from '../base/runtime/realm.js'
+import { textsOf, withoutValues } from './issue-text.js'
 import { andThen, jsonValues, type ValueCodec } from './values.js'
 
 const maxReportedIssues = 3
@@ -41,7 +42,7 @@ export function schemaValues<Output>(schema: StandardSchema<unknown, Output>): V
     andThen(json.decode(bytes), (value) =>
       andThen(validate(value), (result) => {
         if (!result.issues) return result.value
-        const message = `the value does not match the schema: ${listIssues(result.issues, describeIssue)}`
+        const message = `the value does not match the schema: ${listIssues(result.issues, (issue) => describeIssue(issue, value))}`
         throw errorOf(message, { cause: result.issues })
       }),
     )
@@ -87,7 +88,9 @@ export function listIssues(issues: readonly Issue[], describe: (issue: Issue) =>
   return parts.join('; ')
 }
 
-function describeIssue(issue: Issue): string {
+function describeIssue(issue: Issue, value: unknown): string {
   const names = pathOf(issue)
-  return excerpt(names.length === 0 ? issue.message : `${names.join('.')}: ${issue.message}`)
+  const rejected = names.reduce((parent, name) => Object(parent)[name], value)
+  const message = withoutValues(issue.message, textsOf(rejected))
+  return excerpt(names.length === 0 ? message : `${names.join('.')}: ${message}`)
 }

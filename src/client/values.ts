@@ -1,7 +1,8 @@
 import { inspect, types } from 'node:util'
 import { isSignal } from '../base/async/cancel-signal.js'
 import { excerpt, quote } from '../base/encoding/quoting.js'
-import { MetastoreError, messageOf } from '../base/errors/errors.js'
+import { nativeJsonProblem } from '../base/encoding/syntax-problems.js'
+import { MetastoreError } from '../base/errors/errors.js'
 import { maxReasonBytes } from '../base/reason.js'
 import { isPromise, isUint8Array } from '../base/runtime/realm.js'
 
@@ -81,7 +82,7 @@ export function jsonValues<Value>(): ValueCodec<Value> {
       } catch (error) {
         throw new MetastoreError(
           'value-unreadable',
-          `the value is not valid JSON: ${messageOf(error)}`,
+          `the value is not valid JSON: ${nativeJsonProblem(error as Error)}`,
         )
       }
     },

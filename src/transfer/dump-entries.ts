@@ -46,8 +46,9 @@ export function readDump(root: Tree, lastLine: () => number): Dump | undefined {
 function readExport(root: Mapping, lastLine: () => number): Dump {
   const version = scalar(root, exportMarker)
   if (version?.text !== String(exportVersion)) {
+    const number = version?.kind === 'literal' ? ` ${quote(version.text)}` : ''
     throw new ImportError(
-      `unsupported export version ${quote(version?.text ?? '')}; use a newer metastore`,
+      `unsupported export version${number}; use a newer metastore`,
       version?.line,
     )
   }

@@ -1,8 +1,8 @@
 // Parses .env files. dotenv and util.parseEnv skip malformed lines and report no positions.
 
 import { quote } from '../base/encoding/quoting.js'
+import { describePosition, positionAt } from '../base/encoding/syntax-problems.js'
 import { originalLineBreaks } from '../base/encoding/text-decoding.js'
-import { maskSecrets } from '../domain/keys/secrets.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import { encodeText } from './tree.js'
 
@@ -30,8 +30,8 @@ export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEnt
     if (!blank.test(content)) {
       const [head, name] = assignment.exec(content) ?? []
       if (head === undefined || name === undefined) {
-        const found = quote(maskSecrets('', content) ?? content)
-        throw new ImportError(`expected NAME=value, found ${found}`, line)
+        const problem = 'expected NAME=value; quote a value that has several lines'
+        throw new ImportError(problem, positionAt(text, start + content.search(/\S/)))
       }
       const firstLine = line
       const rest = content.slice(head.length)
@@ -39,12 +39,15 @@ export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEnt
       if (/^\s*["'`]/.test(rest)) {
         const open = end - rest.trimStart().length
         const close = closingQuote(text, open)
-        if (close < 0) throw new ImportError(`the quote after ${quote(head)} is never closed`, line)
+        if (close < 0) {
+          const problem = `the quote after ${quote(head)} is never closed`
+          throw new ImportError(problem, positionAt(text, open))
+        }
         value = text.slice(open + 1, close)
         for (let at = end; at < close; at = endOfLine(at + 1)) line++
         end = endOfLine(close)
         if (!blank.test(text.slice(close + 1, end))) {
-          const problem = `the value of ${quote(name)} has text after its closing quote at line ${line}`
+          const problem = `the value of ${quote(name)} has text after its closing quote at ${describePosition(positionAt(text, close))}`
           throw new ImportError(problem, firstLine)
         }
         if (line > firstLine && bytes !== undefined) {

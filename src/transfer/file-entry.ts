@@ -1,3 +1,4 @@
+import { describePosition, type Position } from '../base/encoding/syntax-problems.js'
 import type { ByteString } from './stored-entry.js'
 
 export interface FileEntry {
@@ -11,16 +12,20 @@ export interface FileEntry {
   readonly isLeased?: boolean
 }
 
-/** Rejects a file. The message starts with the line, if the problem has one. */
+/**
+ * Rejects a file. The message starts with the line or position, if the problem has one. It may name
+ * a key, but never quotes a value or unparsed text, which may be a secret.
+ */
 export class ImportError extends Error {
   override readonly name = 'ImportError'
   readonly line: number | undefined
   /** The option that may resolve the problem. The command line and the UI each add how to set it. */
   option: 'format' | 'document' | undefined
 
-  constructor(problem: string, line?: number, option?: 'format' | 'document') {
-    super(line === undefined ? problem : `line ${line}: ${problem}`)
-    this.line = line
+  constructor(problem: string, place?: number | Position, option?: 'format' | 'document') {
+    const where = typeof place === 'object' ? describePosition(place) : `line ${place}`
+    super(place === undefined ? problem : `${where}: ${problem}`)
+    this.line = typeof place === 'object' ? place.line : place
     this.option = option
   }
 }

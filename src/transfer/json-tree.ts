@@ -1,24 +1,7 @@
 import { printParseErrorCode, visit } from 'jsonc-parser'
-import { quote } from '../base/encoding/quoting.js'
+import { jsonProblem, positionAt } from '../base/encoding/syntax-problems.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'
 import { addField, checkDepth, type List, type Mapping, type Tree } from './tree.js'
-
-const problems: Record<string, string> = {
-  InvalidNumberFormat: 'invalid number',
-  PropertyNameExpected: 'expected a name in double quotes',
-  ValueExpected: 'expected a value',
-  ColonExpected: 'expected ":"',
-  CommaExpected: 'expected ","',
-  CloseBraceExpected: 'expected "}"',
-  CloseBracketExpected: 'expected "]"',
-  EndOfFileExpected: 'expected the end of the file',
-  UnexpectedEndOfComment: 'unterminated comment',
-  UnexpectedEndOfString: 'unterminated string',
-  UnexpectedEndOfNumber: 'incomplete number',
-  InvalidUnicode: 'invalid \\u escape',
-  InvalidEscapeCharacter: 'invalid escape (write a backslash as \\\\)',
-  InvalidCharacter: 'unescaped control character',
-}
 
 /** Parses JSON, allowing comments and trailing commas. Returns undefined if there is no value. */
 export function parseJsonTree(text: string): Tree | undefined {
@@ -55,14 +38,11 @@ export function parseJsonTree(text: string): Tree | undefined {
         const kind = value === null ? 'null' : 'literal'
         add({ kind, text: text.slice(offset, offset + length), line })
       },
-      onError(code, offset, length, row) {
-        const problem = problems[printParseErrorCode(code)] ?? 'unexpected text'
-        if (length > 0) {
-          const found = quote(text.slice(offset, offset + length))
-          throw new ImportError(`invalid JSON: ${problem} at ${found}`, row + 1)
-        }
-        const lastLine = text.endsWith('\n') ? row : row + 1
-        throw new ImportError(`invalid JSON: ${problem}, but the file ends here`, lastLine)
+      onError(code, offset, length) {
+        const problem = `invalid JSON: ${jsonProblem(printParseErrorCode(code))}`
+        if (length > 0) throw new ImportError(problem, positionAt(text, offset))
+        const end = positionAt(text, text.endsWith('\n') ? offset - 1 : offset)
+        throw new ImportError(`${problem}, but the file ends here`, end)
       },
     },
     { allowTrailingComma: true, allowEmptyContent: true },

@@ -2,7 +2,7 @@
 // \u escapes and on some continuation lines, so those are handled here.
 
 import { type Pair, parseLines } from 'dot-properties'
-import { quote } from '../base/encoding/quoting.js'
+import { type Position, positionAt } from '../base/encoding/syntax-problems.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { encodeText } from './tree.js'
 import { quoteKey } from './utf8.js'
@@ -28,13 +28,13 @@ export function parseProperties(text: string): Properties {
     const source = text.slice(offset, node.range.at(-1))
     if (node.type === 'COMMENT' && /^[#!]---\s*$/.test(source)) documentLine = line
     if (node.type !== 'PAIR') continue
-    const joined = logicalLine(source, line)
+    const joined = logicalLine(source, line, (at) => positionAt(text, offset + at))
     const pair = parseLines(joined, true)[0] as Pair
     hasSeparators &&= /[=:]/.test(pair.separator(joined) ?? '')
     const entry = { key: encodeText(pair.key, line), value: encodeText(pair.value, line), line }
     const first = entries[positions.get(entry.key) ?? entries.length]
     if (first !== undefined && first.line < documentLine) {
-      const problem = `${quoteKey(entry.key)} is set again after the Spring document separator at line ${documentLine}; split the file there`
+      const problem = `${nameOf(entry)} is set again after the Spring document separator at line ${documentLine}; split the file there`
       throw new ImportError(problem, line)
     }
     if (first !== undefined) repeated.push(entry)
@@ -45,19 +45,27 @@ export function parseProperties(text: string): Properties {
   const warnings = repeated
     .slice(0, 1)
     .map(
-      ({ key, line }) =>
-        `line ${line}: ${quoteKey(key)} is set again; as in Java, the last value is used (repeats in the file: ${repeated.length})`,
+      (entry) =>
+        `line ${entry.line}: ${nameOf(entry)} is set again; as in Java, the last value is used (repeats in the file: ${repeated.length})`,
     )
   return { entries, warnings, hasSeparators }
 }
 
+/** A stray line of a value, such as base64 with its padding, is read as a key without a value. */
+function nameOf({ key, value }: FileEntry): string {
+  return value === '' || value === '=' ? 'a key without a value' : quoteKey(key)
+}
+
 /** Joins continuation lines before escapes are read, as Java does. */
-function logicalLine(source: string, line: number): string {
+function logicalLine(source: string, line: number, locate: (offset: number) => Position): string {
   const joined = source.replace(/\\(?:\n[ \t\f]*|$|(.))/gs, (all, escaped) => (escaped ? all : ''))
-  for (const { 0: sequence, index } of joined.matchAll(/\\(?:u[\da-fA-F]{4}|.)/gs)) {
+  // The digits of an escape can continue on the next line.
+  for (const { 0: sequence, index } of source.matchAll(
+    /\\(?:u(?:(?:\\\n[ \t\f]*)*[\da-fA-F]){4}|.)/gs,
+  )) {
     if (sequence !== '\\u') continue
-    const found = quote(joined.slice(index, index + 6))
-    throw new ImportError(`invalid \\u escape at ${found} (write a backslash as \\\\)`, line)
+    const position = locate(index)
+    throw new ImportError('invalid \\u escape (write a backslash as \\\\)', position)
   }
   if (/^\\(?:\n|$)/.test(source)) {
     // Java's result depends on its version and on what follows.

@@ -1,7 +1,7 @@
 // smol-toml returns only values: it drops lines, the spelling of floats and microseconds.
 
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
-import { excerpt } from '../base/encoding/quoting.js'
+import { positionAt } from '../base/encoding/syntax-problems.js'
 import { ImportError } from './file-entry.js'
 import { addField, checkDepth, type Mapping, type Tree } from './tree.js'
 
@@ -28,7 +28,9 @@ function parse(text: string): AST.TOMLProgram {
         'a TOML value is nested too deeply or has over 100,000 characters; use JSON',
       )
     if (!(error instanceof ParseError)) throw error
-    throw new ImportError(`invalid TOML: ${excerpt(error.message)}`, error.lineNumber)
+    // The library's messages are fixed, except for this number.
+    const problem = error.message.replace(/(?<=code point) \S+/, '')
+    throw new ImportError(`invalid TOML: ${problem}`, positionAt(text, error.index))
   }
 }
 

@@ -61,7 +61,7 @@ export function checkDepth(depth: number, line: number): void {
 /** Encodes text as UTF-8. An escape such as `\ud800` has no encoding. */
 export function encodeText(text: string, line: number): ByteString {
   if (!/\p{Surrogate}/u.test(text)) return fromText(text)
-  throw new ImportError(`${quote(text)} contains an unpaired surrogate`, line)
+  throw new ImportError('a string contains an unpaired surrogate', line)
 }
 
 export function decodeBase64({ text, line }: Scalar): ByteString {
@@ -73,5 +73,5 @@ export function decodeBase64({ text, line }: Scalar): ByteString {
       // Reported below.
     }
   }
-  throw new ImportError(`${quote(text)} is not valid base64`, line)
+  throw new ImportError('a string is not valid base64', line)
 }

@@ -11,7 +11,12 @@ import {
   type YAMLMap,
   type Scalar as YamlScalar,
 } from 'yaml'
-import { excerpt } from '../base/encoding/quoting.js'
+import {
+  type Position,
+  unknownYamlAlias,
+  unknownYamlTag,
+  yamlProblem,
+} from '../base/encoding/syntax-problems.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'
 import { addField, checkDepth, type Mapping, type Scalar, type Tree } from './tree.js'
 
@@ -23,13 +28,20 @@ const yaml11Number =
   /^[-+]?(?:0[0-7_]+|0b[01_]+|[1-9]\d*_[\d_]*(?:\.[\d_]*)?|[1-9]\d*(?::[0-5]?\d){1,8})$/
 const nullSpelling = /^(?:|~|null|Null|NULL)$/
 
+/** With `mark`, locates the tag or anchor of the node at `offset`. */
+type Locator = (offset: number, mark?: '!' | '&') => Position
+
 /**
  * Parses one YAML document without interpreting scalars. Returns undefined if there is none.
  * @param chosen counts the non-empty documents from 1; required if there are several
  */
 export function parseYamlTree(text: string, chosen?: number): Tree | undefined {
   const lines = new LineCounter()
-  const lineAt = (offset: number) => lines.linePos(Math.min(offset, text.length - 1)).line
+  const positionAt: Locator = (offset, mark) => {
+    const start = mark === undefined ? offset : propertyStart(text, offset, mark)
+    const { line, col } = lines.linePos(Math.min(start, text.length - 1))
+    return { line, column: col }
+  }
   // The library's check for duplicate keys is quadratic, so addField does it instead.
   const composer = new Composer({ schema: 'failsafe', uniqueKeys: false })
   let root: Tree | undefined
@@ -37,12 +49,12 @@ export function parseYamlTree(text: string, chosen?: number): Tree | undefined {
   for (const { errors, contents } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors
     if (error !== undefined) {
-      throw new ImportError(`invalid YAML: ${excerpt(error.message)}`, lineAt(error.pos[0]))
+      throw new ImportError(`invalid YAML: ${yamlProblem(error)}`, positionAt(error.pos[0]))
     }
     if (contents === null) continue
-    const convert = () => new Converter(lineAt).convert(contents, 1)
+    const convert = () => new Converter(positionAt).convert(contents, 1)
     if (isScalar(contents) && convert().kind === 'null') continue
-    if (starts.push(lineAt(contents.range[0])) === (chosen ?? 1)) root = convert()
+    if (starts.push(positionAt(contents.range[0]).line) === (chosen ?? 1)) root = convert()
   }
   if (starts.length === 0 || (chosen === undefined ? starts.length === 1 : root)) return root
   const listed = `${starts.slice(0, 10).join(', ')}${starts.length > 10 ? ', …' : ''}`
@@ -52,6 +64,13 @@ export function parseYamlTree(text: string, chosen?: number): Tree | undefined {
       : `the file has ${starts.length} YAML documents, which start at lines ${listed}`
   const problem = chosen === undefined ? found : `there is no document ${chosen}: ${found}`
   throw new ImportError(problem, undefined, 'document')
+}
+
+/** A node's range starts after its tag and anchor, whose names can contain their mark again. */
+function propertyStart(text: string, offset: number, mark: string): number {
+  let start = text.lastIndexOf(mark, offset - 1)
+  while (start > 0 && !/[\s[{,]/.test(text.charAt(start - 1))) start--
+  return start
 }
 
 /** Parses within the limits, before the library recurses into the result. */
@@ -74,30 +93,39 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
 
 /** Converts one document. An alias shares its anchor's tree, so nothing is expanded here. */
 class Converter {
-  readonly #lineAt: (offset: number) => number
+  readonly #positionAt: Locator
   /** Undefined while the anchored node is being converted. */
   readonly #anchors = new Map<string, Tree | undefined>()
   readonly #merged = new Allowance(importLimits.keys, 'merged keys')
 
-  constructor(lineAt: (offset: number) => number) {
-    this.#lineAt = lineAt
+  constructor(positionAt: Locator) {
+    this.#positionAt = positionAt
   }
 
   convert(node: ParsedNode, depth: number): Tree {
-    const line = this.#lineAt(node.range[0])
+    const position = this.#positionAt(node.range[0])
+    const { line } = position
     if (isAlias(node)) {
       const target = this.#anchors.get(node.source)
       if (target !== undefined) return target
       const problem = this.#anchors.has(node.source)
-        ? 'refers to itself'
-        : 'has no anchor before it; quote a value that starts with "*"'
-      throw new ImportError(`the alias *${excerpt(node.source)} ${problem}`, line)
+        ? 'an alias refers to itself'
+        : unknownYamlAlias
+      throw new ImportError(problem, position)
     }
     if (node.tag !== undefined && !knownTag.test(node.tag)) {
-      throw new ImportError(
-        `unsupported YAML tag ${excerpt(node.tag)}; quote a value that starts with "!"`,
-        line,
-      )
+      throw new ImportError(unknownYamlTag, this.#positionAt(node.range[0], '!'))
+    }
+    if (
+      node.anchor &&
+      isScalar(node) &&
+      node.source === '' &&
+      node.type === 'PLAIN' &&
+      !/:(?:str|binary)$/.test(node.tag ?? '')
+    ) {
+      // Far more likely a password than an anchor for null.
+      const problem = 'an anchor has no value; quote a value that starts with "&"'
+      throw new ImportError(problem, this.#positionAt(node.range[0], '&'))
     }
     if (node.anchor) this.#anchors.set(node.anchor, undefined)
     let tree: Tree
@@ -115,10 +143,11 @@ class Converter {
     const mapping: Mapping = { kind: 'mapping', fields: new Map(), line: start }
     const merges: { source: Tree; line: number }[] = []
     for (const pair of items) {
-      const line = this.#lineAt(pair.key.range[0])
+      const position = this.#positionAt(pair.key.range[0])
+      const { line } = position
       const name = this.convert(pair.key, depth + 1)
       if (name.kind === 'list' || name.kind === 'mapping' || name.kind === 'binary') {
-        throw new ImportError('a key must be text', line)
+        throw new ImportError('a key must be text', position)
       }
       const isPlain = isScalar(pair.key) && pair.key.type === 'PLAIN'
       // YAML would take this indentation, common in pasted text, as part of the key.
@@ -126,10 +155,7 @@ class Converter {
         throw new ImportError('indented with a no-break or other special space; use spaces', line)
       }
       if (pair.value === null) {
-        throw new ImportError(
-          `the key ${excerpt(name.text)} has no value; quote a value that starts with "{"`,
-          line,
-        )
+        throw new ImportError('a key has no value; quote a value that starts with "{"', position)
       }
       const value = this.convert(pair.value, depth + 1)
       if (name.text === '<<' && isPlain) {
@@ -150,15 +176,11 @@ class Converter {
   }
 }
 
-function scalarOf({ source: text, type, tag, anchor }: YamlScalar.Parsed, line: number): Scalar {
+function scalarOf({ source: text, type, tag }: YamlScalar.Parsed, line: number): Scalar {
   if (tag?.endsWith(':binary')) return { kind: 'binary', text, line }
   if (type !== 'PLAIN' || tag?.endsWith(':str')) {
     const json = /:(?:int|float|bool)$/.test(tag ?? '') ? jsonSpelling(text) : undefined
     return { kind: 'string', text, json, line }
-  }
-  if (anchor && text === '') {
-    // Far more likely a password than an anchor for null.
-    throw new ImportError('an anchor has no value; quote a value that starts with "&"', line)
   }
   if (nullSpelling.test(text)) return { kind: 'null', text, line }
   if (jsonLiteral.test(text)) return { kind: 'literal', text, line }

@@ -176,10 +176,10 @@ describe('saving', () => {
   })
 
   test.each([
-    ['\ufeff{"a": 1}', ',', /invalid JSON.*line 1 column 9/s],
+    ['\ufeff{"a": 1}', ',', /invalid JSON.*line 1, column 9/s],
     ['a: 1', '\nb: [', /invalid YAML.*line 2/s],
-    ['- a: 1\r\n  b: 2', '\n  a: 3', /Duplicate key "a"/],
-    ['a: &x {}\nb: *x', 'y', /Unknown anchor "xy"/],
+    ['- a: 1\r\n  b: 2', '\n  a: 3', /line 3, column 3: duplicate key/],
+    ['a: &x {}\nb: *x', 'y', /line 2, column 4: an alias has no anchor/],
   ])('asks before breaking %j', async (before, typed, error) => {
     await open(before)
     await type(typed)

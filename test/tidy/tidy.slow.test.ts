@@ -176,6 +176,7 @@ const portable = [
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',
   'src/base/encoding/quoting.ts',
+  'src/base/encoding/syntax-problems.ts',
 ]
 const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer', 'transfer/keys']
 const impureNames = [

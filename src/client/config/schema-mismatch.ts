@@ -1,11 +1,8 @@
 import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { textsOf, withoutValues } from '../issue-text.js'
 import { type Issue, listIssues, pathOf } from '../schema.js'
 import { UnreadableValueError } from '../values.js'
 import { fieldOf, parsedValue, type Setting } from './config-tree.js'
-
-const hidden = '[hidden]'
-/** Shorter values are too likely to be part of a message by chance. */
-const minHiddenLength = 4
 
 export interface Mismatch {
   readonly issues: readonly Issue[]
@@ -95,20 +92,4 @@ function holds(setting: Setting, path: readonly string[]): boolean {
   if (!contains(setting, path)) return false
   const inside = path.slice(setting.name.split('/').length)
   return inside.reduce(fieldOf, parsedValue(setting)) !== undefined
-}
-
-function textsOf(value: unknown): string[] {
-  if (typeof value === 'string' || typeof value === 'number') return [String(value)]
-  const hasChildren = typeof value === 'object' && value !== null && !ArrayBuffer.isView(value)
-  return hasChildren ? Object.values(value).flatMap(textsOf) : []
-}
-
-/** Any value can be a secret, such as a URL with a password, so none is kept. */
-function withoutValues(message: string, texts: readonly string[]): string {
-  // valibot, zod 3 and ArkType append the input, which they may escape or shorten.
-  let rest = message.replace(/(?:,| but)? (?:[Rr]eceived|\(was) ["'\d-].*$/s, '')
-  const long = texts.filter(({ length }) => length >= minHiddenLength)
-  for (const text of long.sort((a, b) => b.length - a.length)) rest = rest.replaceAll(text, hidden)
-  // JSON.parse, in a transformation, quotes a part of its input.
-  return rest.replace(/"(.{4,40})"(?=(?:\.\.\.)? is not valid JSON)/s, hidden)
 }

@@ -4,7 +4,6 @@ import { dirname } from 'node:path'
 import { types } from 'node:util'
 import { readTextFile } from '../../base/disk/text-file.js'
 import { parseGoInteger } from '../../base/encoding/go-syntax.js'
-import { excerpt } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { isIgnored, isSwitch, knownFlagNames } from './etcd-flags.js'
 import { resolvePaths } from './file-paths.js'
@@ -14,7 +13,7 @@ import type { Setting } from './settings/setting.js'
 import { isSettingName, type RawValue, settings } from './settings/settings.js'
 import { nearestName, suggestion } from './syntax/suggestion.js'
 import { booleanValue, readValue } from './syntax/values.js'
-import { parseYaml, type YamlMap, type YamlValue } from './syntax/yaml-document.js'
+import { parseYaml, shownKey, type YamlMap, type YamlValue } from './syntax/yaml-document.js'
 import { isProtective, type UnusedValue } from './unused-settings.js'
 
 const maxFileBytes = 256 * 1024
@@ -108,7 +107,7 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
     if (!names.some((name) => topLevel.has(name.toLowerCase()))) {
       const [first = ''] = names
       const hint = suggestion(first, topLevel.keys())
-      throw fail(`contains no known setting; its first key is ${excerpt(first)}${hint}`)
+      throw fail(`contains no known setting; its first key is ${shownKey(first)}${hint}`)
     }
     reading.add(contents, topLevel, '')
   } else reading.warn(() => `${file.text} is empty, so all settings have their defaults`)
@@ -152,7 +151,7 @@ class FileReading {
     for (const [key, value] of map) {
       const name = nameOf(key)
       const lowerCase = name.toLowerCase()
-      const origin = `${parent}${excerpt(name)} in ${this.#path}`
+      const origin = `${parent}${shownKey(name)} in ${this.#path}`
       const target = section.get(lowerCase)
       if (target === undefined) this.#addUnknown(lowerCase, value, origin, section)
       else if (name !== lowerCase && map.has(lowerCase)) {

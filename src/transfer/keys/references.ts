@@ -3,7 +3,7 @@
 
 import { decodeUtf8, fromText } from '../../base/encoding/byte-string.js'
 import { excerpt } from '../../base/encoding/quoting.js'
-import { looksSecret, secretMask } from '../../domain/keys/secrets.js'
+import { looksSecret, secretMask, secretsIn } from '../../domain/keys/secrets.js'
 import { isJson, untypedText } from './flat-settings.js'
 import { describeProblems, type KeyProblem } from './key-problems.js'
 import { type Layer, textOf, visibleNested } from './layered-entries.js'
@@ -136,7 +136,9 @@ function problemsOf(failures: Failure[]): KeyProblem[] {
 
 function reasonOf({ reference, fault, key, value }: Failure): string {
   // In a password, what looks like a name may be a part of the password.
-  const isHidden = looksSecret(key) && untypedText(value) !== reference.written
+  const isHidden = secretsIn(key, value).some(
+    (secret) => secret.includes(reference.written) && untypedText(secret) !== reference.written,
+  )
   return `${isHidden ? 'a reference' : `\${${excerpt(reference.name)}}`} ${faults[fault]}`
 }
 

@@ -1,10 +1,11 @@
+import { parseJson } from '../../base/encoding/parse-json.js'
 import { splitMark, withLineFeeds } from '../../base/encoding/text-decoding.js'
 
 export type Language = 'json' | 'yaml' | 'text'
 
 /** Guesses a value's language. */
 export function languageOf(text: string): Language {
-  if (/^\s*[[{]/.test(text) && jsonError(text) === undefined) return 'json'
+  if (/^\s*[[{]/.test(text) && isJson(text)) return 'json'
   return /^(?:---|[\w.-]+:(?: .*)?)$/m.test(bareText(text.slice(0, 2000))) && /[\r\n]/.test(text)
     ? 'yaml'
     : 'text'
@@ -15,13 +16,8 @@ export function bareText(text: string): string {
   return withLineFeeds(splitMark(text).body)
 }
 
-export function jsonError(text: string): string | undefined {
-  try {
-    JSON.parse(bareText(text))
-    return undefined
-  } catch (error) {
-    return (error as Error).message
-  }
+export function isJson(text: string): boolean {
+  return parseJson(bareText(text)) !== undefined
 }
 
 /**

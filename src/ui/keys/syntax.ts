@@ -1,6 +1,14 @@
-import { type Document, isCollection, isScalar, LineCounter, parseAllDocuments, visit } from 'yaml'
+import { printParseErrorCode, visit as visitJson } from 'jsonc-parser'
+import { type Document, isCollection, isScalar, parseAllDocuments, visit } from 'yaml'
+import {
+  describePosition,
+  jsonProblem,
+  positionAt,
+  unknownYamlAlias,
+  yamlProblem,
+} from '../../base/encoding/syntax-problems.js'
 import type { Question } from '../base/confirmation.js'
-import { bareText, jsonError } from './format.js'
+import { bareText, isJson } from './format.js'
 
 const action = 'Save anyway'
 
@@ -9,7 +17,7 @@ const action = 'Save anyway'
  * YAML scalar does not count as YAML, because almost any text is one.
  */
 export function questionAbout(before: string, after: string): Question | undefined {
-  if (jsonError(before) === undefined) {
+  if (isJson(before)) {
     return invalid('JSON', jsonError(after)) ?? changedType(jsonType(before), jsonType(after))
   }
   const { hasCollection, error } = readYaml(before)
@@ -28,30 +36,58 @@ function changedType(from: string, to: string): Question | undefined {
   return { title: "Change the value's type?", consequence, action }
 }
 
+interface Fault {
+  readonly problem: string
+  readonly offset: number | undefined
+}
+
+function describe({ problem, offset = 0 }: Fault, text: string): string {
+  return `At ${describePosition(positionAt(text, offset))}: ${problem}`
+}
+
+/** The browser's own message quotes the text, and often has no position. */
+function jsonError(value: string): string | undefined {
+  if (isJson(value)) return undefined
+  const text = bareText(value)
+  let fault: Fault | undefined
+  try {
+    visitJson(
+      text,
+      {
+        onError(code, offset) {
+          fault ??= { problem: jsonProblem(printParseErrorCode(code)), offset }
+        },
+      },
+      { disallowComments: true },
+    )
+  } catch {
+    // The parser recurses, so deep nesting overflows the stack.
+  }
+  return fault === undefined ? 'The text is not JSON' : describe(fault, text)
+}
+
 function jsonType(text: string): string {
   const value: unknown = JSON.parse(bareText(text))
   if (value === null) return 'null'
   return Array.isArray(value) ? 'array' : typeof value
 }
 
-function readYaml(text: string): { hasCollection: boolean; error: string | undefined } {
-  const lineCounter = new LineCounter()
+function readYaml(value: string): { hasCollection: boolean; error: string | undefined } {
+  const text = bareText(value)
   // The library's check for duplicate keys takes quadratic time.
-  const options = { lineCounter, prettyErrors: false, uniqueKeys: false }
-  const documents = parseAllDocuments(bareText(text), options)
+  const options = { prettyErrors: false, uniqueKeys: false }
+  const documents = parseAllDocuments(text, options)
   const [fault] = documents.flatMap(faultsOf)
-  const { line, col } = lineCounter.linePos(fault?.offset ?? 0)
   return {
     hasCollection: documents.some(({ contents }) => isCollection(contents)),
-    error: fault && `${fault.message.slice(0, 200)} (line ${line} column ${col})`,
+    error: fault && describe(fault, text),
   }
 }
 
-function faultsOf(document: Document): { message: string; offset: number | undefined }[] {
-  const faults: ReturnType<typeof faultsOf> = document.errors.map(({ message, pos }) => ({
-    message,
-    offset: pos[0],
-  }))
+function faultsOf(document: Document): Fault[] {
+  const faults = document.errors.map(
+    (error): Fault => ({ problem: yamlProblem(error), offset: error.pos[0] }),
+  )
   if (faults.length > 0) return faults
   const anchors = new Set<string | undefined>()
   visit(document, {
@@ -60,7 +96,7 @@ function faultsOf(document: Document): { message: string; offset: number | undef
     },
     Alias(_, { source, range }) {
       if (anchors.has(source)) return
-      faults.push({ message: `Unknown anchor "${source}"`, offset: range?.[0] })
+      faults.push({ problem: unknownYamlAlias, offset: range?.[0] })
     },
     Map(_, { anchor, items }) {
       anchors.add(anchor)
@@ -68,7 +104,7 @@ function faultsOf(document: Document): { message: string; offset: number | undef
       for (const { key } of items) {
         if (!isScalar(key) || key.value === '<<') continue
         if (keys.has(key.value)) {
-          faults.push({ message: `Duplicate key "${key.value}"`, offset: key.range?.[0] })
+          faults.push({ problem: 'duplicate key', offset: key.range?.[0] })
         }
         keys.add(key.value)
       }

@@ -117,7 +117,7 @@ test.each([
   ['name:\n  data-dir: /d', 'name in etcd.yaml: must be a single value'],
   ['peer-cert-allowed-cn: [{ a: b }]', 'must be a list of values'],
   ['max-txn-ops: 1.5', 'not "1.5"'],
-  ['name: *missing', 'missing'],
+  ['name: *missing', 'an alias has no anchor'],
   [`name: &a a\ncors: [${'*a,'.repeat(101)}]`, 'more than 100 YAML aliases'],
 ])('%j is rejected instead of misread', (file, problem) => {
   expect(rejection({ words: fromFile, file })).toContain(problem)

@@ -284,7 +284,7 @@ describe('reports the problem and its origin in one line', () => {
     ['- name', '--config-file etcd.yaml: must contain settings of the form "name: value"'],
     [
       'name: a\nname',
-      '--config-file etcd.yaml: invalid YAML: Implicit map keys need to be followed by map values at line 2, column 1',
+      '--config-file etcd.yaml: invalid YAML at line 2, column 1: Implicit map keys need to be followed by map values',
     ],
   ])('in a file: %s', (file, message) => {
     expect(rejection({ words: fromFile, file })).toBe(message)

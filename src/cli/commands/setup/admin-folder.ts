@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path'
 import * as v from 'valibot'
 import { publishFile } from '../../../base/disk/publish-file.js'
 import { readTextFile } from '../../../base/disk/text-file.js'
+import { parseJson } from '../../../base/encoding/parse-json.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
 import type { Identity } from '../../../net/tls/certificates.js'
@@ -20,7 +21,10 @@ export const maxFileBytes = 1024 * 1024
 /** Exists during a rotation. PEM: the certificate and key of the new CA, then of the new peer CA. */
 export const nextCasFile = 'next-cas.key'
 
-export const tokenSchema = v.pipe(v.string(), v.regex(/^[\w-]+$/))
+export const tokenSchema = v.pipe(
+  v.string(),
+  v.regex(/^[\w-]+$/, 'must contain only letters, digits, "_" and "-"'),
+)
 
 const sansSchema = v.pipe(
   v.optional(v.array(v.string()), []),
@@ -99,7 +103,8 @@ export function readCluster(directory: string): Cluster {
 }
 
 function parsePlan(text: string): ClusterPlan {
-  const json: unknown = JSON.parse(text)
+  const json = parseJson(text)
+  if (json === undefined) throw new Error('it is not valid JSON')
   if (v.is(v.object({ version: v.number() }), json) && json.version > planVersion) {
     throw new Error(newerFormatProblem(planFile, 'clusterPlan', json.version))
   }

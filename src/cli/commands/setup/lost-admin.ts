@@ -2,11 +2,12 @@
 
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { types } from 'node:util'
 import * as v from 'valibot'
-import { parse } from 'yaml'
 import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { advise } from '../../../domain/remedies/advise.js'
+import { parseYaml } from '../../../member/configuration/syntax/yaml-document.js'
 import { maxFileBytes, planFiles, tokenSchema } from './admin-folder.js'
 import { sharedBackupKey } from './backup-key.js'
 import { adminFolder, type ClusterPlan, type PlannedMember, parseMember } from './cluster-plan.js'
@@ -75,7 +76,11 @@ function readMemberFolder(folder: string) {
   const path = join(folder, configFileName)
   const hosts = hostsOf(readCertificates(join(folder, 'peer.crt'))[0])
   try {
-    const settings = v.parse(settingsSchema, parse(readTextFile(path, maxFileBytes)))
+    const { contents } = parseYaml(readTextFile(path, maxFileBytes))
+    const fields = types.isMap(contents) ? Object.fromEntries(contents) : {}
+    const { success, output: settings, issues } = v.safeParse(settingsSchema, fields)
+    // The issue's message would quote the value.
+    if (!success) throw new Error(`${v.getDotPath(issues[0])} is missing or invalid`)
     const member = parsePeer(`${settings.name}=${settings['initial-advertise-peer-urls']}`)
     return {
       folder,

@@ -25,14 +25,15 @@ export function withSharedSettings(
   text: string,
   paths: readonly string[],
 ): { text: string; copied: string[]; warnings: string[] } {
+  // Comes first, because it reports a syntax error without quoting the file.
+  const warnings = paths
+    .flatMap((path) => readConfigFile({ text: path, origin: 'the file' }, readConfigText).warnings)
+    .filter((warning) => warning.includes('unknown setting'))
   const own = settingsIn(text)
   const [first, ...others] = paths.map((path) => ({
     path,
     settings: settingsIn(readConfigText(path)),
   }))
-  const warnings = paths
-    .flatMap((path) => readConfigFile({ text: path, origin: 'the file' }, readConfigText).warnings)
-    .filter((warning) => warning.includes('unknown setting'))
   if (first === undefined) return { text, copied: [], warnings }
   const differences = (settings: Settings) =>
     [...new Set([...settings.keys(), ...first.settings.keys()])].filter(

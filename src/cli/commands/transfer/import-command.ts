@@ -128,9 +128,7 @@ class ImportRun {
       typed: this.#flags.typed,
       prefix: prefix && fromText(prefix),
     } as const
-    const file = await readImportFile(bytes, options).catch((error) => {
-      throw this.#flags['mask-secrets'] ? withoutQuotedText(error) : error
-    })
+    const file = await readImportFile(bytes, options)
     // An unset shell variable must not select every key.
     if (this.#flags.prune && (file.prefix === undefined || prefix === '')) {
       throw configurationError('--prune needs a non-empty --prefix, or an export without --prefix')
@@ -276,14 +274,6 @@ class ImportRun {
     this.progress.clear()
     printProblem(this.#process.stderr, message)
   }
-}
-
-/** Parsers quote the text that they reject, such as a password that starts with "*" in YAML. */
-function withoutQuotedText(error: unknown): unknown {
-  if (!(error instanceof ImportError) || error.line === undefined) return error
-  const problem =
-    'invalid content; the details may quote a secret, so run without --mask-secrets to see them'
-  return new ImportError(problem, error.line, error.option)
 }
 
 /** Stops just past the size limit, which the caller then reports. */

@@ -3,6 +3,11 @@
 import { createRequire } from 'node:module'
 import type { Document, LineCounter } from 'yaml'
 import { excerpt } from '../../../base/encoding/quoting.js'
+import {
+  describePosition,
+  unknownYamlAlias,
+  yamlProblem,
+} from '../../../base/encoding/syntax-problems.js'
 
 /** Scalars keep their source text, so that `007` and `no` can be names. Null is a missing value. */
 export type YamlValue = string | null | readonly YamlValue[] | YamlMap
@@ -32,10 +37,7 @@ export function parseYaml(text: string): YamlDocument {
   const [first, ...others] = parseAllDocuments(withPlainSpaces(text), options)
   if (first === undefined) return { contents: null, warnings: [] }
   const [error] = first.errors
-  if (error !== undefined) {
-    const { line, col } = lineCounter.linePos(error.pos[0])
-    throw new Error(`invalid YAML: ${excerpt(error.message)} at line ${line}, column ${col}`)
-  }
+  if (error !== undefined) throw syntaxError(yamlProblem(error), error.pos[0], lineCounter)
   const warnings = keepSourceText(first, lineCounter)
   const contents: YamlValue = first.toJS({ mapAsMap: true })
   const skipped = others.find(({ contents }) => !isScalar(contents) || contents.value !== null)
@@ -46,6 +48,16 @@ export function parseYaml(text: string): YamlDocument {
     warnings.push(problem)
   }
   return { contents, warnings }
+}
+
+function syntaxError(problem: string, offset: number, lineCounter: LineCounter): Error {
+  const { line, col } = lineCounter.linePos(offset)
+  return new Error(`invalid YAML at ${describePosition({ line, column: col })}: ${problem}`)
+}
+
+/** A typo such as `token:abc` makes the value a part of the key, so that part is left out. */
+export function shownKey(key: string): string {
+  return excerpt(key.replace(/(?<=[:=]).+/s, '…'))
 }
 
 /**
@@ -74,15 +86,17 @@ function keepSourceText(document: Document, lineCounter: LineCounter): string[] 
   const warnings: string[] = []
   let aliases = 0
   visit(document, {
-    Alias() {
+    Alias(_, alias) {
       if (++aliases > maxAliases) throw new Error(`has more than ${maxAliases} YAML aliases`)
+      if (alias.resolve(document) !== undefined) return
+      throw syntaxError(unknownYamlAlias, alias.range?.[0] ?? 0, lineCounter)
     },
     Map(_, { items }) {
       const seen = new Set<unknown>()
       for (const { key } of items) {
         if (!isScalar(key)) continue
         if (seen.has(key.value)) {
-          const name = excerpt(String(key.value))
+          const name = shownKey(String(key.value))
           warnings.push(`${name} is repeated at line ${lineOf(key)}; the last value is used`)
         }
         seen.add(key.value)

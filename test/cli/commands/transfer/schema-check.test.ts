@@ -70,7 +70,7 @@ test.each([
   [{ $schema, $ref: 'https://schemas.invalid/a.json' }, 'never downloaded'],
   [{ $schema, required: true }, 'invalid JSON Schema: #/required must be array'],
   [{ $schema: 'http://json-schema.org/draft-03/schema#' }, 'unsupported $schema'],
-  ['{\n"type" 1}', 'schema s.json: line 2: invalid JSON'],
+  ['{\n"type" 1}', 'schema s.json: line 2, column 8: invalid JSON'],
 ])('rejects the schema %j', async (schema, message) => {
   await expect(check({ 's.json': schema }, {})).rejects.toThrow(message)
 })

@@ -109,7 +109,7 @@ test('changes nothing if the file is bad, empty or too large for the server', as
   const large = `A=1\nB=${'x'.repeat(3000)}`
   const partial = '{"header":{"revision":1},"kvs":[{"key":"eA==","value":"eA=="}],"more":true}'
   for (const [flags, file, problem] of [
-    ['--prefix a/', 'A=1\nB', 'standard input: line 2: expected NAME=value'],
+    ['--prefix a/', 'A=1\nB', 'standard input: line 2, column 1: expected NAME=value'],
     ['--prefix a/ --prune', '', 'the file is empty'],
     ['--prefix a/ --prune', '{}', 'pruning would delete everything under "a/"'],
     ['--prefix a/ --prune', partial, 'only part of its range'],
@@ -382,7 +382,7 @@ test('a diff line shows where long values differ, and escapes control characters
   )
 })
 
-test('--mask-secrets keeps the text of a rejected line out of the error', async () => {
+test('an error locates a rejected line without quoting it', async () => {
   const { run } = await start()
   for (const [format, file] of [
     ['yaml', 'password: *hunter2'],
@@ -390,9 +390,8 @@ test('--mask-secrets keeps the text of a rejected line out of the error', async 
     ['env', 'PASSWORD hunter2'],
   ]) {
     const words = `import - --format ${format} --prefix a/ --dry-run`
-    expect((await run(words, file)).err).toContain('hunter2')
-    const { code, err } = await run(`${words} --mask-secrets`, file)
-    expect([code, err]).toEqual([1, expect.stringContaining('line 1: invalid content')])
+    const { code, err } = await run(words, file)
+    expect([code, err]).toEqual([1, expect.stringContaining('line 1, column ')])
     expect(err).not.toContain('hunter2')
   }
 })
