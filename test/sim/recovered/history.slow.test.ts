@@ -32,6 +32,18 @@ async function loseVolumes(cluster: SimulatedCluster, flags: string[] = [], name
   await cluster.converged(names)
 }
 
+/** Saves a snapshot of one member on the disk of another, and returns it as a source. */
+async function saveSnapshot(cluster: SimulatedCluster, name: string, machine: string) {
+  const chunks = []
+  const save = async () => {
+    for await (const { blob } of cluster.store(name).snapshot({})) chunks.push(Buffer.from(blob))
+  }
+  await cluster.complete(save())
+  const file = '/snapshot.db'
+  cluster.machine(machine).disk.restore(file, new Map([[file, Buffer.concat(chunks)]]))
+  return { file }
+}
+
 /** Overwrites one key with 100 values of 10 KB, and returns the revision of the first. */
 async function withHistory(...flags: string[]) {
   const cluster = await SimulatedCluster.start({ names: ['a'], flags: [...backupFlags, ...flags] })
@@ -84,19 +96,55 @@ test('recover keeps the history of a snapshot file', async () => {
   const { cluster } = site
   await put(cluster, 'a', 'key', 'one')
   await put(cluster, 'a', 'key', 'two')
-  const chunks = []
-  const save = async () => {
-    for await (const { blob } of cluster.store('a').snapshot({})) chunks.push(Buffer.from(blob))
-  }
-  await cluster.complete(save())
+  const from = await saveSnapshot(cluster, 'a', 'a')
   await put(cluster, 'a', 'key', 'lost')
   site.killAll()
-  const path = '/snapshot.db'
-  cluster.machine('a').disk.restore(path, new Map([[path, Buffer.concat(chunks)]]))
-  await site.recover('a', { from: { file: path } })
+  await site.recover('a', { from })
   await site.serve('a')
   expect(await resume(cluster, 3)).toEqual(['key=two'])
   expect(await resume(cluster, 5)).toBe('canceled')
+})
+
+test.for(['backup', 'file'])(
+  "a former leader's uncommitted write ends no watch in a recovery from a %s",
+  async (kind) => {
+    const site = await Site.start(backupFlags)
+    const { cluster } = site
+    const former = await cluster.converged()
+    const others = site.names.filter((name) => name !== former)
+    const seen = revisionOf(cluster)
+    cluster.partition(former)
+    const write = cluster.store(former).put({ key: bytes('key'), value: bytes('uncommitted') })
+    await expect(cluster.complete(write)).rejects.toThrow()
+    const leader = await cluster.converged(others)
+    await put(cluster, leader, 'key', 'new')
+    await cluster.advance(5000)
+    const from = kind === 'file' ? await saveSnapshot(cluster, leader, former) : 'backup'
+    site.killAll()
+    await site.recover(former, { from })
+    await site.serve(former)
+    expect(await resume(cluster, seen, former)).toEqual(['key=new'])
+    expect(await resume(cluster, seen + 1, former)).toEqual([])
+  },
+)
+
+test("a watch that saw an old member's last write does not resume in a forced cluster's snapshot", async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  const former = await cluster.converged()
+  const forced = site.names.find((name) => name !== former)
+  cluster.kill(forced)
+  await put(cluster, former, 'key', 'lost')
+  const seen = cluster.store(former).header().revision
+  site.killAll()
+  await cluster.start(forced, ['--force-new-cluster'])
+  for (const value of ['other', 'later', 'last']) await put(cluster, forced, 'key', value)
+  const from = await saveSnapshot(cluster, forced, former)
+  site.killAll()
+  await site.recover(former, { from })
+  await site.serve(former)
+  expect(await resume(cluster, seen, former)).toBe('canceled')
+  expect(await resume(cluster, seen + 1, former)).toEqual(['key=last'])
 })
 
 test.for([

@@ -52,6 +52,8 @@ export interface OtherCopy {
   readonly timeMs: number
   /** Whether it is known to be of another cluster than the source. */
   readonly isUnrelated: boolean
+  /** Its last committed write, if the source has overruled any later one that differs. No client saw those. */
+  readonly committed?: Pick<OtherCopy, 'revision' | 'timeMs'> | undefined
 }
 
 /**
@@ -67,11 +69,15 @@ export async function trustedFrom(
   // Revision 1 is the empty store.
   const written = copies.filter(({ revision }) => revision > 1)
   const reused = written.filter(({ isUnrelated }) => isUnrelated).map(({ revision }) => revision)
-  const dated = written.filter(({ revision, timeMs }) => revision <= last && timeMs > 0)
+  const dated = written
+    .map((copy) => ({ ...(copy.committed ?? copy), end: copy.revision }))
+    .filter(({ revision, timeMs }) => revision <= last && timeMs > 0)
   for await (const infos of dated.length > 0 ? (source.revisionInfos?.() ?? []) : []) {
     for (const { revision, timeMs } of infos) {
-      const differs = (copy: OtherCopy) => copy.revision === revision && copy.timeMs !== timeMs
-      if (timeMs > 0 && dated.some(differs)) reused.push(revision)
+      for (const copy of dated) {
+        if (timeMs > 0 && copy.revision === revision && copy.timeMs !== timeMs)
+          reused.push(copy.end)
+      }
     }
   }
   // A watch resumes after the last revision that it has seen, and may start at the compacted one.
