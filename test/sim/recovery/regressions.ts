@@ -150,6 +150,11 @@ export const regressions = [
       '3 auto topics: kill a, partition ac, race, replicas 5, prepare b local, snapshot, restore-file, start a, partition c, wipe ab, race, start c, race, replicas 4, old-disk b',
   },
   {
+    fault: "a former leader's uncommitted write makes a restore end every watch",
+    seed: 78100206,
+    steps: '3 backup keys auto wal topics programs: partition c, wipe ab, recover c backup',
+  },
+  {
     fault: 'a recovered cluster takes the backup that it has claimed for a shared one',
     seed: 7009,
     steps:
