@@ -49,6 +49,7 @@ function settingsOf(flags: MemberConfiguration): Settings {
       : backups && backups.continuous !== undefined,
     // The TLS settings are checked against these URLs.
     'listen-peer-urls': peerTls && flags.listenPeerUrls?.map(({ text }) => text).join(),
+    'peer-port-firewalled': flags.peerPortFirewalled || undefined,
     'peer-auto-tls': peerTls?.ownCertificate === undefined ? undefined : true,
     'peer-cert-file': pathOf(peerTls?.files.certificate),
     'peer-key-file': pathOf(peerTls?.files.key),

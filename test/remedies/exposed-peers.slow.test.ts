@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest'
 import { ExposedPeerError } from '../../src/domain/problems/exposed-peers.js'
+import { recover } from '../../src/extras/recovery/recover/recover.js'
+import { recoverCommand } from '../../src/member/recover-command.js'
 import { enableAuth } from '../../src/store/index.js'
+import { backupFlags, settleMs } from '../sim/recovered/site.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { SimulatedCluster } from '../sim/simulated-cluster.js'
-import { clusterFlags, dataDirectory, peerUrlOf } from '../sim/world/machine.js'
+import { clusterFlags, configurationOf, dataDirectory, peerUrlOf } from '../sim/world/machine.js'
 import { writeStoppedEtcd } from '../sim/world/stopped-etcd.js'
 import { remedyIn } from './printed.js'
 
@@ -122,6 +125,49 @@ test('a protected cluster with authentication rejects an exposed URL', async () 
   await expect(cluster.complete(members.updateMember({ id, peerUrls }))).rejects.toThrow(
     peerUrls[0],
   )
+})
+
+function runRecover(
+  cluster: SimulatedCluster,
+  name: string,
+  flags: string[],
+  from?: 'local' | 'backup',
+) {
+  const configuration = configurationOf([...cluster.flagsOf(name), ...flags])
+  return cluster.complete(
+    cluster
+      .machine(name)
+      .runCommand((environment) => recover(configuration, environment, { from })),
+  )
+}
+
+test('recover is rejected on an exposed seed and on an exposed joiner', async () => {
+  const cluster = await SimulatedCluster.start()
+  await enable(cluster)
+  await cluster.converged()
+  for (const name of cluster.running) await cluster.stop(name)
+  for (const [name, from] of [['a', 'local'], ['b']] as const) {
+    await expect(runRecover(cluster, name, exposed, from)).rejects.toThrow(ExposedPeerError)
+    expect(cluster.machine(name).disk.has(`${dataDirectory}/recovery.json`)).toBe(false)
+    expect((await runRecover(cluster, name, [], from)).isDone).toBe(true)
+    await cluster.start(name, await rejectedStart(cluster, name))
+  }
+  expect(recoverCommand(configurationOf(cluster.flagsOf('a')))).toContain('--peer-port-firewalled')
+})
+
+test('a single member with authentication is recovered without the statement', async () => {
+  const cluster = await SimulatedCluster.start({
+    names: ['a'],
+    flags: [...exposed, ...backupFlags],
+  })
+  await enable(cluster)
+  await cluster.advance(settleMs)
+  await cluster.stop('a')
+  cluster.wipeDisk('a')
+  await runRecover(cluster, 'a', [], 'backup')
+  await cluster.start('a')
+  await restart(cluster, 'a')
+  expect(cluster.store('a').auth.status().enabled).toBe(true)
 })
 
 test('a migration of an exposed cluster with authentication is rejected before the import', async () => {

@@ -138,6 +138,7 @@ function runningPeer(listedName: string, url: string, cluster: PeerCluster): Run
     memberId,
     members,
     isServing,
+    isAuthEnabled: cluster.isAuthEnabled,
     voteFloor: index === undefined ? undefined : { index, term },
     history: reported,
     lineages:

@@ -15,6 +15,7 @@ import { type RecoveryFacts, runningPeers } from './facts.js'
 import { look, type Run } from './look.js'
 import { SourceReview } from './look-sources.js'
 import type { RecoveryPlan } from './plan.js'
+import { checkPlanExposure } from './plan-exposure.js'
 import { planRecovery, rejectIfRunning } from './plan-recovery.js'
 import { Register } from './register.js'
 
@@ -129,6 +130,7 @@ async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery>
     facts = { ...facts, writeProblem: register.problem }
     const plan = await review.complete(facts, planRecovery(facts))
     if (plan.action !== 'seed' && plan.action !== 'join') return { facts, plan, isDone: false }
+    checkPlanExposure(configuration, facts, plan)
     if (summaryOf(facts, plan) === confirmed) {
       const result = await carryOut(run, facts, plan)
       if (result !== undefined) return { facts, plan, isDone: true, result }
