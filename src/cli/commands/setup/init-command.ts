@@ -11,7 +11,7 @@ import { shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
-import { isOnByDefault } from '../../parsing/boolean-flag.js'
+import { booleanOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { planFiles } from './admin-folder.js'
@@ -112,9 +112,9 @@ export function startCommand(directory: string, { name }: PlannedMember): string
 }
 
 function choosesEncryption(given: string | undefined, { backupUrl }: ClusterPlan): boolean {
-  const isOn = isOnByDefault('encrypt-backups', given)
-  if (backupUrl !== undefined) return isOn
-  if (isOn && given !== undefined) throw configurationError('--encrypt-backups needs --backup-url')
+  const isOn = booleanOf('encrypt-backups', given)
+  if (backupUrl !== undefined) return isOn ?? true
+  if (isOn) throw configurationError('--encrypt-backups needs --backup-url')
   return false
 }
 
