@@ -10,7 +10,8 @@ import { Fence } from './recovery/fence/fence.js'
 import { holdIfBehindBackup } from './recovery/fence/old-disk.js'
 import { publishAsSeed, writerPublication } from './recovery/fence/publish-recovery.js'
 import { loadRecovery } from './recovery/recover/load-steps.js'
-import { describeData, describeIfWaiting, readmit } from './recovery/running/recovered-peers.js'
+import { readmit, requireNotRemoved } from './recovery/running/readmit.js'
+import { describeData, describeIfWaiting } from './recovery/running/recovered-peers.js'
 import { RecoveryProgress } from './recovery/running/recovery-progress.js'
 import { recoverySourcesOf } from './recovery/running/recovery-sources.js'
 import { beginSeeding, concludeRecovery, finishSeeding } from './recovery/running/seed-cluster.js'
@@ -36,6 +37,7 @@ export const extras: MemberExtras = {
   describeWaiting: describeIfWaiting,
   describeData,
   readmit,
+  requireNotRemoved,
   attach(startup, peers, rejections) {
     const { configuration, environment, problems } = startup
     const memory = new ArchiveMemory(startup)

@@ -14,7 +14,10 @@ import { recoverCommand } from './recover-command.js'
 
 type Flags = MemberConfiguration
 
-export function addCommand({ name, initialAdvertisePeerUrls: urls }: Flags): string {
+export function addCommand({
+  name,
+  initialAdvertisePeerUrls: urls,
+}: Pick<Flags, 'name' | 'initialAdvertisePeerUrls'>): string {
   return `metastore member add ${shellWord(name)} --peer-urls=${shellWord(urls.join())}`
 }
 
@@ -98,7 +101,7 @@ export function removedError(
   const steps =
     flags.dataDirectory === undefined
       ? `1. Run: ${addCommand(flags)}\n2. Start it with --initial-cluster-state=existing`
-      : advise('recover-and-start', { command: recoverCommand(flags) })
+      : `Unless a recovery waits for it, have root add it first: ${addCommand(flags)}\n${advise('recover-and-start', { command: recoverCommand(flags) })}`
   const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin:\n${steps}`
   return new MetastoreError(code, message)
 }

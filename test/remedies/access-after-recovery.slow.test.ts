@@ -8,7 +8,7 @@ import { peerUrlOf, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { configurationOf } from '../sim/world/machine.js'
 import { remedyIn } from './printed.js'
-import { recoverAndStart, runRecover } from './recover-steps.js'
+import { recoverAndStart } from './recover-steps.js'
 import { remediesOf, stopAll } from './simulated-operator.js'
 
 const flags = [
@@ -122,28 +122,21 @@ test('the names of removed users outlast a restore, from a snapshot and from the
   expect([...names, 'never'].filter((name) => auth.checkUserName(name).wasRemoved)).toEqual(names)
 })
 
-test('the audit log records the readmission of a removed member, and a denied one', async () => {
+test('the audit log records the readmission of an awaited member, and a denied one', async () => {
   const cluster = await SimulatedCluster.start({ flags })
-  const rejoinRemoved = async () => {
-    const id = cluster.idOf('c')
-    await cluster.complete(cluster.store('a').cluster.removeMember({ id }))
-    await cluster.exited('c')
-    await runRecover(cluster, 'c', command)
-    cluster.launch('c')
-  }
-  const readmissions = () =>
-    [...'ab']
-      .flatMap((name) => cluster.machine(name).auditLines)
-      .filter(({ action }) => action === 'Cluster.MemberReadmit')
-  const peerUrls = [peerUrlOf('c')]
   await cluster.advance(3000)
-  await rejoinRemoved()
-  await cluster.converged()
+  await stopAll(cluster)
+  await recoverAndStart(cluster, 'a', `${command} --from local`)
+  await recoverAndStart(cluster, 'b', `${command} --from cluster`)
+  const request = { name: 'x', replaces: 'x', peerUrls: [peerUrlOf('x')], mayBeRemoved: true }
+  const asked = cluster
+    .machine('x')
+    .runCommand(({ network }) => network.openDescriber(peerUrlOf('a')).describe(request))
+  await expect(cluster.complete(asked)).rejects.toThrow('does not expect')
   await cluster.advance(3000)
-  const targetMember = toHexId(cluster.idOf('c'))
-  expect(readmissions()).toMatchObject([{ outcome: 'ok', peerUrls, targetMember }])
-  await enable(cluster, 'a')
-  await rejoinRemoved()
-  await cluster.exited('c')
-  expect(readmissions()).toContainEqual(expect.objectContaining({ outcome: 'denied', peerUrls }))
+  const { auditLines } = cluster.machine('a')
+  expect(auditLines.filter(({ action }) => action === 'Cluster.MemberReadmit')).toMatchObject([
+    { outcome: 'ok', peerUrls: [peerUrlOf('b')], targetMember: toHexId(cluster.idOf('b')) },
+    { outcome: 'denied', peerUrls: request.peerUrls },
+  ])
 })

@@ -30,6 +30,21 @@ export async function recoverAndStart(cluster: SimulatedCluster, name: string, c
   await cluster.advance(3000)
 }
 
+/** For a machine that the cluster of `via` does not wait for, `recover` first asks for `member add`. */
+export async function addAndRecover(
+  cluster: SimulatedCluster,
+  via: string,
+  name: string,
+  command: string,
+) {
+  const { next } = await runRecover(cluster, name, command)
+  const [, url] = /metastore member add \S+ --peer-urls=(\S+)/.exec(next.join(' '))
+  const membership = cluster.store(via).cluster
+  await cluster.complete(membership.addMember({ peerUrls: [url], isLearner: true }))
+  await recoverAndStart(cluster, name, command)
+  await cluster.complete(membership.promoteMember({ id: cluster.idOf(name) }))
+}
+
 /** Stops, recovers and starts each member. One that did not print the command uses its own settings. */
 export async function recoverInTurn(
   cluster: SimulatedCluster,

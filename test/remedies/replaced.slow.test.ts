@@ -6,7 +6,7 @@ import { bucketUrl, reliableBucket, swapObjects } from '../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
 import { acceptNotCurrent, acceptOn } from './accept-steps.js'
 import { remedyIn } from './printed.js'
-import { recoverAndStart, recoverFrom } from './recover-steps.js'
+import { addAndRecover, recoverAndStart, recoverFrom } from './recover-steps.js'
 import { addEmpty, expectRecovered, findingsOf, remediesOf, stopAll } from './simulated-operator.js'
 
 const backup = [
@@ -94,7 +94,7 @@ describe('a replaced member', () => {
   test('joins the recovered cluster as its error says', async () => {
     const cluster = await twoMachines()
     const remedy = remedyIn(await expectNoStart(cluster, 'a'), 'keep-their-data')
-    await recoverAndStart(cluster, 'a', remedy.command('recover'))
+    await addAndRecover(cluster, 'x', 'a', remedy.command('recover'))
     await expectServing(cluster, 'a', 'new')
     await expectRecovered(cluster, 'new')
   })
@@ -102,7 +102,9 @@ describe('a replaced member', () => {
   test('continues from its own data as its error says', async () => {
     const cluster = await twoMachines()
     const remedy = remedyIn(await expectNoStart(cluster, 'a'), 'keep-own-data')
-    await recoverFrom(cluster, 'ax', remedy)
+    await recoverFrom(cluster, 'a', remedy)
+    const join = remedy.commands.find((each) => each.includes('--from cluster'))
+    await addAndRecover(cluster, 'a', 'x', join.replace('metastore ', ''))
     await cluster.stop('a')
     await cluster.start('a')
     await expectServing(cluster, 'a', 'old')
@@ -435,7 +437,7 @@ describe('a drill does not stop production', () => {
     cluster.heal()
     await cluster.start('x', [...clusterFlags('x', ['x']), '--initial-cluster-state=new'])
     await cluster.advance(12_000)
-    await recoverAndStart(cluster, 'a', remedy.command('recover'))
+    await addAndRecover(cluster, 'x', 'a', remedy.command('recover'))
     await expectServing(cluster, 'a', 'new')
   })
 })

@@ -72,6 +72,8 @@ test.each([[[]], [[ownWal]], [[`--wal-dir=${dataDirectory}/wal`]]])(
     await cluster.complete(cluster.store('a').cluster.removeMember({ id: cluster.idOf('c') }))
     const { message } = await cluster.exited('c')
     const remedy = remedyIn(message, 'recover-and-start')
+    const [, url] = /metastore member add c --peer-urls=(\S+)/.exec(message)
+    await cluster.complete(cluster.store('a').cluster.addMember({ peerUrls: [url] }))
     await recoverAndStart(cluster, 'c', remedy.command('recover'))
     await expectOneCluster(cluster, 'kept')
   },

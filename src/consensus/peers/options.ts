@@ -56,9 +56,12 @@ export interface PeerNetworkOptions {
   readonly onRemoved?: (dialed: MemberId, isStranger: boolean) => void
   /**
    * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
-   * yet known.
+   * yet known. `certificateName` is the common name of the caller's verified certificate.
    */
-  readonly describeCluster?: (request: PeerClusterRequest) => Promise<PeerCluster | undefined>
+  readonly describeCluster?: (
+    request: PeerClusterRequest,
+    certificateName?: string,
+  ) => Promise<PeerCluster | undefined>
   /** Called periodically with the round-trip time to a peer. */
   readonly onRoundTrip?: (peer: MemberId, durationMs: number) => void
   /** Called when a message for a peer was dropped, or the connection to it failed. */

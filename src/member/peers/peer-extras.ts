@@ -2,6 +2,11 @@ import type { ReplicatedStore } from '../../store/index.js'
 import type { PeerCluster, PeerClusterRequest, PeerHistory } from '../../wire/index.js'
 import type { IdentifiedStartup } from '../startup.js'
 
+export interface JoinRequest extends PeerClusterRequest {
+  /** The common name of the caller's verified certificate. */
+  readonly certificateName: string | undefined
+}
+
 /** What recovery adds to a member's responses to its peers. */
 export interface PeerExtras {
   /**
@@ -20,10 +25,12 @@ export interface PeerExtras {
     store: ReplicatedStore,
     members: PeerHistory['members'],
   ) => Promise<Pick<PeerCluster, 'history' | 'lineages' | 'recovery'>>
-  /** Adds a member that a recovery has removed, and returns its ID. */
+  /** Adds a member that has no predecessor to replace, if the cluster expects it, and returns its ID. */
   readonly readmit: (
     startup: IdentifiedStartup,
     store: ReplicatedStore,
-    request: PeerClusterRequest,
+    request: JoinRequest,
   ) => Promise<bigint | undefined>
+  /** @throws MetastoreError `permission-denied` if the request comes from a removed member's machine */
+  readonly requireNotRemoved: (store: ReplicatedStore, request: JoinRequest) => Promise<void>
 }

@@ -7,7 +7,7 @@ import type { Transport } from '../../consensus/driver/index.js'
 import { isPeerUrl, type PeerUrls, peerTimeouts } from '../../consensus/peers/index.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import { type ReplicatedStore, requireFreeName } from '../../store/index.js'
-import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../../wire/index.js'
+import { PeerCluster, PeerClusterMember } from '../../wire/index.js'
 import type { Exclusions } from '../admission/exclusions.js'
 import { GatedTransport } from '../admission/gated-transport.js'
 import { type Identities, newIdentities } from '../admission/identities.js'
@@ -25,7 +25,7 @@ import {
   openPeers,
   quorumNeedsOldLinks,
 } from './peer-connections.js'
-import type { PeerExtras } from './peer-extras.js'
+import type { JoinRequest, PeerExtras } from './peer-extras.js'
 import type { PeerRejections } from './peer-rejections.js'
 import { PeerRequests } from './peer-requests.js'
 import { VoteFloor } from './vote-floor.js'
@@ -114,7 +114,8 @@ export class PeerHost {
       accepts: (from, directoryId, groupId) =>
         !members.mayBeRemoved(from) &&
         (identityGate.accepts(from, directoryId) || groupId === processGroupId),
-      describeCluster: (request) => this.#describe(request),
+      describeCluster: (request, certificateName) =>
+        this.#describe({ ...request, certificateName }),
     })
     const transport = this.#network.transport(processGroupId)
     this.requests = new PeerRequests({ transport, identityGate, dateMs: clock.dateMs })
@@ -149,7 +150,7 @@ export class PeerHost {
     return exposedPeerUrl(this.#options.configuration, this.members, this.#isListening)
   }
 
-  async #describe(request: PeerClusterRequest): Promise<PeerCluster | undefined> {
+  async #describe(request: JoinRequest): Promise<PeerCluster | undefined> {
     const { extras } = this.#options
     const isListed = this.recordedMembers.some(({ id }) => id === this.#options.identity.memberId)
     const waiting = extras.describeWaiting(this.#options, request, isListed)
@@ -328,7 +329,7 @@ class KnownMembers {
    * undefined until the store is open.
    */
   async describe(
-    request: PeerClusterRequest,
+    request: JoinRequest,
     hasRun: (id: bigint) => boolean,
   ): Promise<PeerCluster | undefined> {
     const { history } = this
@@ -349,10 +350,7 @@ class KnownMembers {
     })
   }
 
-  async #joiningId(
-    store: ReplicatedStore,
-    request: PeerClusterRequest,
-  ): Promise<bigint | undefined> {
+  async #joiningId(store: ReplicatedStore, request: JoinRequest): Promise<bigint | undefined> {
     const members = await store.members()
     requireFreeName(members, request)
     const { peerUrls, replaces, silentMs, membershipId, mayBeRemoved } = request
@@ -361,6 +359,7 @@ class KnownMembers {
     const isListed = members.some((each) => each.name === replaces && each.replaces === undefined)
     if (mayBeRemoved && !isListed)
       return this.#options.extras.readmit(this.#options, store, request)
+    await this.#options.extras.requireNotRemoved(store, request)
     // The leader checks too, but it may have other TLS settings.
     if (acceptsAnonymousPeers(this.#options.configuration))
       await store.checkAnonymousReplacement(replaces, peerUrls)

@@ -62,5 +62,5 @@ export {
 } from './stored-versions.js'
 export { Sweeper } from './sweeper.js'
 export type { Lease } from './tables/lease-table.js'
-export { isRemovedMember, recordedMember } from './tables/member-record.js'
+export { isRemovedMember, readRemovedMembers, recordedMember } from './tables/member-record.js'
 export { planRollback, type RollbackPlan } from './writes/rollback-plan.js'

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest'
+import { decodeAncestry } from '../../../src/archive/format/index.js'
 import { enableAuth } from '../../../src/store/index.js'
+import { put } from '../scenarios/requests.js'
 import { dataDirectory, peerUrlOf } from '../simulated-cluster.js'
-import { Site } from './site.js'
+import { backupFlags, Site } from './site.js'
 
 async function seeded(): Promise<Site> {
   const site = await Site.start()
@@ -11,26 +13,118 @@ async function seeded(): Promise<Site> {
   return site
 }
 
-test('with authentication and no peer certificates, only former members join, and only once', async () => {
+function remove({ cluster }: Site, id: bigint) {
+  return cluster.complete(cluster.store('a').cluster.removeMember({ id }))
+}
+
+/** Sends the request of a joining member, as if `recover` had not objected. */
+function askToJoin({ cluster }: Site, name: string, host = name, replaces = name) {
+  const request = { name, replaces, peerUrls: [peerUrlOf(host)], mayBeRemoved: true }
+  const asked = cluster
+    .machine(host)
+    .runCommand(({ network }) => network.openDescriber(peerUrlOf('a')).describe(request))
+  return cluster.complete(asked)
+}
+
+async function expectShutOut(site: Site, name: string): Promise<void> {
+  const { disk } = site.cluster.machine(name)
+  const before = [...disk.filesUnder(dataDirectory)].sort()
+  const { action, next } = await site.recover(name, { from: 'cluster' })
+  expect(action).toBe('reject')
+  expect(next.join()).toContain(`metastore member add ${name} --peer-urls=${peerUrlOf(name)}`)
+  expect([...disk.filesUnder(dataDirectory)].sort()).toEqual(before)
+  await expect(askToJoin(site, name)).rejects.toThrow(/was removed|does not expect/)
+}
+
+test('former members join once, and any other machine needs member add', async () => {
   const site = await seeded()
   const { cluster } = site
-  const store = cluster.store('a')
-  await cluster.complete(enableAuth(store, { users: {} }))
   await site.join('b', 'c')
   await site.expectVoters()
   const id = cluster.idOf('c')
   cluster.kill('c')
-  await cluster.complete(store.cluster.removeMember({ id }))
+  await remove(site, id)
   site.names = ['a', 'b', 'c', 'x']
-  await site.join('c', 'x')
-  for (const name of ['c', 'x']) {
-    expect((await cluster.exited(name)).message).toContain(
-      `metastore member add ${name} --peer-urls=${peerUrlOf(name)}`,
-    )
-  }
-  await cluster.complete(store.cluster.addMember({ peerUrls: [peerUrlOf('x')] }))
-  site.launch('x')
-  await site.expectVoters(['a', 'b', 'x'])
+  await expectShutOut(site, 'c')
+  await expectShutOut(site, 'x')
+  await cluster.complete(cluster.store('a').cluster.addMember({ peerUrls: [peerUrlOf('c')] }))
+  await site.join('c')
+  await site.expectVoters(['a', 'b', 'c'])
+})
+
+test('an awaited member may have a new address, unless only that authenticates it', async () => {
+  const site = await seeded()
+  expect((await askToJoin(site, 'b', 'x')).joiningId).not.toBe(0n)
+  await site.cluster.complete(enableAuth(site.cluster.store('a'), { users: {} }))
+  await expect(askToJoin(site, 'c', 'y')).rejects.toThrow('does not expect')
+  expect((await askToJoin(site, 'c')).joiningId).not.toBe(0n)
+})
+
+test('a member that is removed while the recovery waits for it stays out', async () => {
+  const site = await seeded()
+  const { awaited } = decodeAncestry(site.cluster.store('a').recorded.ancestry).at(-1)
+  await remove(site, awaited.members.find(({ name }) => name === 'c').id)
+  await expectShutOut(site, 'c')
+  await site.join('b')
+  await site.expectVoters(['a', 'b'])
+})
+
+test('a member that was removed after the restored point stays out', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  await cluster.advance(3000)
+  await put(cluster, 'a', 'key', 'before')
+  const { revision } = cluster.store('a').recorded
+  const id = cluster.idOf('c')
+  cluster.kill('c')
+  await cluster.converged()
+  await remove(site, id)
+  await put(cluster, 'a', 'key', 'after')
+  await cluster.advance(5000)
+  site.killAll()
+  expect((await site.recover('a', { to: { kind: 'revision', revision } })).action).toBe('seed')
+  await site.serve('a')
+  await expectShutOut(site, 'c')
+  await expect(askToJoin(site, 'b', 'c')).rejects.toThrow('member c was removed')
+  await site.join('b')
+  await site.expectVoters(['a', 'b'])
+})
+
+test('a member that is removed before its promotion is no longer awaited', async () => {
+  const site = await seeded()
+  const { cluster } = site
+  await site.join('c')
+  const find = () =>
+    cluster
+      .store('a')
+      .cluster.members.list()
+      .find(({ name }) => name === 'c')
+  await cluster.until(() => find() !== undefined)
+  cluster.kill('c')
+  expect(find().isLearner).toBe(true)
+  await remove(site, find().id)
+  await expectShutOut(site, 'c')
+})
+
+test('a removed machine cannot replace a member that is down', async () => {
+  const site = await Site.start([], [...'abcd'])
+  const { cluster } = site
+  await remove(site, cluster.idOf('d'))
+  await cluster.exited('d')
+  cluster.wipeDisk('b')
+  cluster.wipeDisk('d')
+  await cluster.advance(5000)
+  cluster.launch('d', ['--replace=b'])
+  expect((await cluster.exited('d')).message).toMatch(/d was removed.*metastore member add d/s)
+  cluster.launch('b', ['--replace=b'])
+  await site.expectVoters([...'abc'])
+})
+
+test('a new machine adds itself only until the cluster has removed a member', async () => {
+  const site = await Site.start()
+  const { joiningId } = await askToJoin(site, 'x')
+  await remove(site, joiningId)
+  await expect(askToJoin(site, 'x')).rejects.toThrow('does not expect')
 })
 
 test('a copy of a running member cannot take its place', async () => {

@@ -120,6 +120,13 @@ export class Operator {
     if (request.keepsAccess === undefined && lines.at(-1)?.endsWith('add --keep-access=false'))
       return this.#follow(name, { ...request, keepsAccess: false }, depth)
     if (depth === 2) return
+    const url = /first run as root: metastore member add \w --peer-urls=(\S+)/.exec(
+      lines.join(' '),
+    )?.[1]
+    if (url !== undefined) {
+      this.oracle.ledger.newcomers.add(name)
+      return this.add(name, url, () => this.#follow(name, request, depth + 1))
+    }
     const first = /on the machine of member (\w): stop it/.exec(lines[0] ?? '')?.[1]
     if (first !== undefined) {
       await this.#follow(first, {}, depth + 1)
@@ -145,14 +152,18 @@ export class Operator {
   }
 
   /** Runs `member add`, and then the steps that it prints. */
-  async add(name: string, peerUrl = peerUrlOf(this.site.machine(name).name)): Promise<void> {
+  async add(
+    name: string,
+    peerUrl = peerUrlOf(this.site.machine(name).name),
+    start = async () => this.site.launch(name),
+  ): Promise<void> {
     const { site, oracle } = this
     const cluster = site.store(oracle.serving[0])?.cluster
     const adding = cluster?.addMember({ peerUrls: [peerUrl], isLearner: true })
     const id = (await site.attempt(adding, 10_000))?.member.id
     site.note(`  member add ${name}: ${id === undefined ? 'fails' : 'added as a learner'}`)
     if (id === undefined) return
-    site.launch(name)
+    await start()
     await this.#look(5000, [name])
     if (!site.has('auto')) await site.attempt(cluster.promoteMember({ id }), 10_000)
   }

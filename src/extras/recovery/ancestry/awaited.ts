@@ -54,6 +54,16 @@ export function withReturned(fork: Fork, current: readonly ArchivedMember[]): Fo
   return { ...fork, awaited: { voters: isComplete ? 0 : awaited.voters, members } }
 }
 
+/** Notes the operator's removal of a member, or of one that the recovery waits for. */
+export function withRemoved(fork: Fork, current: readonly ArchivedMember[], id: bigint): Fork {
+  const member = current.find((each) => each.id === id)
+  if (member === undefined) return withDismissed(fork, id)
+  const noted = withReturned(fork, current)
+  // One that is removed before its promotion must not stay awaited, or it could join again.
+  const former = absentMembers(noted).find(({ name }) => name !== '' && name === member.name)
+  return former ? withDismissed(noted, former.id) : noted
+}
+
 /** Records the operator's confirmation that the cluster goes on without a member and its writes. */
 export function withDismissed(fork: Fork, id: bigint): Fork {
   return withChanged(fork, id, closed)

@@ -63,6 +63,8 @@ function latestFirst({ history: a }: Listing, { history: b }: Listing): number {
 function configuredVoters({ name, peerUrls, named, initialCluster = [] }: RecoveryFacts): Voters {
   const listed = votersOf(named?.members ?? [])
   const isOwn = listed.some((each) => each.name === name && isAt(each, peerUrls))
-  const members = isOwn && listed.length > initialCluster.length ? listed : initialCluster
+  // A backup has the latest list, but a snapshot may be from before the cluster grew.
+  const isLatest = named?.kind === 'backup' || listed.length > initialCluster.length
+  const members = isOwn && isLatest ? listed : initialCluster
   return { voters: members.length, members }
 }

@@ -24,7 +24,7 @@ import {
   mayGetReports,
   strandedMembers,
   votersOf,
-  withDismissed,
+  withRemoved,
   withReport,
   withReturned,
 } from '../ancestry/awaited.js'
@@ -49,11 +49,7 @@ export class RecoveryProgress {
       if (offer) await this.#record([offer], undefined)
     }
     store.cluster.amendAtRemoval((text, members, id) =>
-      this.#amended(text, (fork) =>
-        members.some((each) => each.id === id)
-          ? withReturned(fork, members)
-          : withDismissed(fork, id),
-      ),
+      this.#amended(text, (fork) => withRemoved(fork, members, id)),
     )
     store.cluster.amendAtAuthOff((text) => this.#withAuthDecided(text))
     const returns = new Job('noting the members that return after a recovery', {

@@ -22,7 +22,7 @@ export async function beginSeeding(data: OpenedData): Promise<void> {
   if (isUnstartedSeed(seed)) {
     const change = {
       id: seed.id,
-      formerIds: seed.formerMembers.map(({ id }) => id),
+      former: seed.formerMembers,
       peerUrls:
         configuration.identityGiven || configuration.discovery
           ? advertisedPeerUrls(configuration)

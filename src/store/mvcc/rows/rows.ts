@@ -35,7 +35,7 @@ import { KeyValue } from '../../../wire/index.js'
  *     u<name>            a user
  *     v                  the cluster's version
  *     w                  the revisions that recoveries have skipped; see `revision-gaps.ts`
- *     x<member8>         a removed member, whose ID is never reused
+ *     x<member8>         a removed member, whose ID is never reused: its last `n` row, or empty
  */
 export const alarmPrefix = 'a'
 const changePrefix = 'h'

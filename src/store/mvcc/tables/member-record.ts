@@ -1,6 +1,7 @@
 import { type ChangeMembers, PublishMember } from '../../../wire/index.js'
 import type { Engine } from '../../engine/engine.js'
-import { memberRow, removedMemberRow } from '../rows/rows.js'
+import { readTable } from '../rows/row-reader.js'
+import { memberRow, removedMemberPrefix, removedMemberRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 
 /**
@@ -20,6 +21,16 @@ export function isRemovedMember(engine: Pick<Engine, 'get'>, memberId: bigint): 
   return engine.get(removedMemberRow(memberId)) !== undefined
 }
 
+/** The last record of each removed member. It is blank if a release before 0.11.0 applied the removal. */
+export async function readRemovedMembers(engine: Pick<Engine, 'view'>): Promise<PublishMember[]> {
+  const view = engine.view()
+  try {
+    return await readTable(view, removedMemberPrefix, ({ value }) => PublishMember.decode(value))
+  } finally {
+    view.close()
+  }
+}
+
 /**
  * Ignores removed members and keeps the recorded peer URLs, which only {@link recordMembership} can
  * change.
@@ -32,10 +43,12 @@ export function recordAttributes(stage: Stage, published: PublishMember): void {
 }
 
 export function recordMembership(stage: Stage, { members }: ChangeMembers): void {
-  for (const { memberId, peerUrls, removed, replacedId } of members) {
+  for (const { memberId, name = '', peerUrls, removed, replacedId } of members) {
     if (removed) {
+      const last = stage.get(memberRow(memberId)) ?? stage.get(removedMemberRow(memberId))
+      const given = PublishMember.encode(PublishMember.create({ name, peerUrls }))
       stage.delete(memberRow(memberId))
-      stage.set(removedMemberRow(memberId), Buffer.alloc(0))
+      stage.set(removedMemberRow(memberId), last?.length ? last : given)
     } else {
       const record = recordedMember(stage, memberId) ?? PublishMember.create({ memberId })
       stage.set(memberRow(memberId), PublishMember.encode({ ...record, peerUrls, replacedId }))

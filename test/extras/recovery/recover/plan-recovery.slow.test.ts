@@ -36,6 +36,7 @@ const fork = (givenUp = []) => ({
   parent: history(),
   givenUp,
   replaces: ['x'],
+  awaited: { voters: 3, members },
 })
 const recovered = (givenUp = []) =>
   history(at(30, 3, 99), { forkId: '1', ancestry: [fork(givenUp)] })

@@ -1,0 +1,49 @@
+// Which machines may join without `member add`. It is pure.
+
+import type { ArchivedMember, Fork } from '../../../archive/format/index.js'
+import { isAt } from '../../../base/network/peer-address.js'
+import { absentMembers, withReturned } from './awaited.js'
+import type { Machine } from './offers.js'
+
+interface Applicant extends Machine {
+  /** The name of the member whose place it asks for. */
+  readonly replaces: string
+  /** The common name of its peer certificate. */
+  readonly certificateName?: string | undefined
+}
+
+/** The members, and those that the latest recovery waits for. */
+export function expectedMachines(
+  members: readonly ArchivedMember[],
+  fork: Fork | undefined,
+): Machine[] {
+  return [...members, ...(fork ? absentMembers(withReturned(fork, members)) : [])]
+}
+
+export function isAmong(machines: readonly Machine[], { name, peerUrls }: Machine): boolean {
+  return machines.some((each) => each.name === name || isAt(each, peerUrls))
+}
+
+/** Leaves out the removed members whose name has returned, as after a replacement. */
+export function departedMachines(
+  removed: readonly Machine[],
+  expected: readonly Machine[],
+): Machine[] {
+  return removed.filter(({ name }) => name === '' || expected.every((each) => each.name !== name))
+}
+
+/** Returns the departed member whose name, certificate or address the applicant has. */
+export function findDeparted(
+  departed: readonly Machine[],
+  expected: readonly Machine[],
+  { name, peerUrls, replaces, certificateName }: Applicant,
+): Machine | undefined {
+  // The operator gives an address to another member with a certificate, or with `member update`.
+  const isReassigned = certificateName === replaces || expected.some((each) => isAt(each, peerUrls))
+  return departed
+    .filter((each) => each.name !== '')
+    .find(
+      (each) =>
+        [name, certificateName].includes(each.name) || (!isReassigned && isAt(each, peerUrls)),
+    )
+}

@@ -1,0 +1,73 @@
+// Whether a machine may join on its own request. A peer certificate is not enough, because it outlives its member.
+
+import { decodeAncestry } from '../../../archive/format/index.js'
+import { asProgram } from '../../../base/caller.js'
+import { excerpt } from '../../../base/encoding/quoting.js'
+import { MetastoreError } from '../../../base/errors/errors.js'
+import { acceptsAnonymousPeers } from '../../../member/peers/peer-connections.js'
+import type { JoinRequest } from '../../../member/peers/peer-extras.js'
+import type { ConnectedStartup } from '../../../member/startup.js'
+import type { ReplicatedStore } from '../../../store/index.js'
+import { departedMachines, expectedMachines, findDeparted, isAmong } from '../ancestry/admission.js'
+import type { Machine } from '../ancestry/offers.js'
+
+interface Roster {
+  readonly expected: readonly Machine[]
+  readonly departed: readonly Machine[]
+}
+
+/**
+ * Adds a member that has no predecessor left to replace, and returns its ID.
+ * @throws MetastoreError `permission-denied`, or the error of the addition
+ */
+export async function readmit(
+  { configuration, audit }: ConnectedStartup,
+  store: ReplicatedStore,
+  request: JoinRequest,
+): Promise<bigint | undefined> {
+  const { peerUrls, membershipId } = request
+  const roster = await readRoster(store)
+  const add = async () => {
+    rejectDeparted(roster, request)
+    // As for a replacement, the only credential of a peer without a certificate is a URL that the operator has chosen.
+    const isAdmitted =
+      acceptsAnonymousPeers(configuration) && store.auth.status(asProgram).enabled
+        ? roster.expected.some((each) => peerUrls.every((url) => each.peerUrls.includes(url)))
+        : isAmong(roster.expected, request) || hasLostNobody(store, roster)
+    if (isAdmitted) return store.cluster.readmitMember(peerUrls, membershipId)
+    throw new MetastoreError(
+      'permission-denied',
+      'the cluster does not expect a member at this peer URL',
+    )
+  }
+  const call = { action: 'Cluster.MemberReadmit', request: { peerUrls } }
+  return (await (audit ? audit.recordOutcome(call, add) : add())).member?.id
+}
+
+export async function requireNotRemoved(
+  store: ReplicatedStore,
+  request: JoinRequest,
+): Promise<void> {
+  rejectDeparted(await readRoster(store), request)
+}
+
+async function readRoster(store: ReplicatedStore): Promise<Roster> {
+  const members = await store.members({ linearizable: true })
+  const expected = expectedMachines(members, decodeAncestry(store.recorded.ancestry)?.at(-1))
+  return {
+    expected,
+    departed: departedMachines(await store.cluster.members.listRemoved(), expected),
+  }
+}
+
+function rejectDeparted({ departed, expected }: Roster, request: JoinRequest): void {
+  const removed = findDeparted(departed, expected, request)
+  if (removed === undefined) return
+  const message = `member ${excerpt(removed.name)} was removed from the cluster, and this machine has its name, certificate or address`
+  throw new MetastoreError('permission-denied', message)
+}
+
+/** Then an unknown machine can only be a new one, as from `cert member`. Restored data may lack a removal. */
+function hasLostNobody({ recorded }: ReplicatedStore, { departed }: Roster): boolean {
+  return departed.length === 0 && !recorded.bootstrap?.restoredHash
+}

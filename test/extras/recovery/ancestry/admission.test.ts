@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import {
+  departedMachines,
+  findDeparted,
+} from '../../../../src/extras/recovery/ancestry/admission.js'
+
+const machine = (name: string, host = name) => ({ name, peerUrls: [`https://${host}:2380`] })
+const expected = [machine('a'), machine('b'), machine('e', 'd')]
+// b has moved, e has been given the address of d, and one member never started.
+const removed = [machine('c'), machine('d'), machine('b', 'old'), machine('', 'unused')]
+
+test.each([
+  ['its own name', machine('c', 'new'), undefined, 'c'],
+  ['its own certificate', machine('b', 'new'), 'c', 'c'],
+  ['its own address', machine('b', 'c'), undefined, 'c'],
+  ['its own address and a shared certificate', machine('b', 'c'), 'metastore', 'c'],
+  ["a removed member's address and the right certificate", machine('b', 'c'), 'b', undefined],
+  ['an address that a member has been given', machine('e', 'd'), undefined, undefined],
+  ["the member's earlier address", machine('b', 'old'), undefined, undefined],
+  ['an address that was never used', machine('b', 'unused'), undefined, undefined],
+  ['a new name and address', machine('x'), 'x', undefined],
+])('whether a replacement with %s is a removed machine', (_, given, certificateName, found) => {
+  const applicant = { ...given, replaces: 'b', certificateName }
+  expect(findDeparted(departedMachines(removed, expected), expected, applicant)?.name).toBe(found)
+})
