@@ -6,6 +6,7 @@ import { Operator } from './operator.js'
 import { Oracle } from './oracle.js'
 import { correctClocks, markMoment, misdateFirstStart } from './programs/clocks.js'
 import { startPrograms } from './programs/index.js'
+import { checkRemoved } from './removed-machines.js'
 import { drawScenario, parseScenario, type Scenario } from './scenario.js'
 import { Site } from './site.js'
 import type { Stage } from './step.js'
@@ -75,4 +76,5 @@ async function perform(stage: Stage, scenario: Scenario, seed: number): Promise<
   for (const name of site.names) site.machine(name).disk.capacityBytes = Infinity
   await operator.finish()
   for (const program of programs) await program.finish()
+  await checkRemoved(stage, seed)
 }

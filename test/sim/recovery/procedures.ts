@@ -4,6 +4,7 @@ import { defaultRaise } from '../../../src/extras/backup/restore/restored-revisi
 import { runFileRestore } from '../archive/restore-command.js'
 import { dataDirectory } from '../world/machine.js'
 import { readyz } from '../world/readyz.js'
+import { noteRemoval } from './removed-machines.js'
 import type { Site } from './site.js'
 import { type Stage, type Step, step } from './step.js'
 
@@ -33,6 +34,7 @@ async function shrink({ site, oracle, operator }: Stage, name: string): Promise<
     oracle.ledger.disks.get(name).mayBeRemoved = true
     return
   }
+  noteRemoval(site, name)
   oracle.wipe(name)
   oracle.ledger.disks.delete(name)
   site.retire(name)

@@ -1,0 +1,93 @@
+// Rule 17: whatever has happened since its removal, a machine gets back in only through `member add`.
+
+import { vi } from 'vitest'
+import * as admission from '../../../src/extras/recovery/ancestry/admission.js'
+import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
+import type { ExplorerBug } from '../run/exploration.js'
+import { clusterFlags, peerUrlOf } from '../world/machine.js'
+import type { MachineDisk } from '../world/machine-disk.js'
+import type { Site } from './site.js'
+import type { Stage } from './step.js'
+
+interface Removed {
+  readonly host: string
+  readonly disk: MachineDisk
+}
+
+/** Longer than a member waits before it asks to be added. */
+const tryMs = 8000
+const removed = new WeakMap<Site, Map<string, Removed>>()
+
+/** Keeps what is left on a machine whose member the operator has removed. */
+export function noteRemoval(site: Site, name: string): void {
+  const { name: host, disk } = site.machine(name)
+  const machine = { host, disk: site.cluster.copyOf(disk) }
+  removed.set(site, (removed.get(site) ?? new Map()).set(name, machine))
+}
+
+/** Call once the cluster is healthy. Each removed machine tries the manual's ways to join. */
+export async function checkRemoved(stage: Stage, seed: number): Promise<void> {
+  const { site, oracle, operator } = stage
+  if (oracle.violations.size > 0 || oracle.serving.length !== site.names.length) return
+  // Few scenarios remove a member themselves.
+  const last = site.names.at(-1)
+  if (seed % 4 === 2 && site.names.length > 2 && (await operator.remove(last, site.names[0]))) {
+    site.machine(last).kill()
+    noteRemoval(site, last)
+    site.retire(last)
+  }
+  for (const [name, machine] of removed.get(site) ?? [])
+    if (!site.names.includes(name)) await tryToReturn(stage, name, machine)
+}
+
+async function tryToReturn({ site, oracle }: Stage, name: string, { host, disk }: Removed) {
+  const machine = site.cluster.machine(host)
+  const [first] = site.names
+  const others = site.flagsOf(first).findLast((flag) => flag.startsWith('--initial-cluster='))
+  const flags = [
+    ...clusterFlags(host, [host]),
+    ...site.commonFlags,
+    `--name=${name}`,
+    `${others},${name}=${peerUrlOf(host)}`,
+    '--initial-cluster-state=existing',
+    '--auto-replace',
+  ]
+  const attempt = async (way: string, ...extra: string[]) => {
+    machine.start([...flags, ...extra])
+    await site.wait(tryMs, () => !machine.process)
+    site.note(`  the removed ${name} tries ${way}: ${machine.failure?.message.split('\n')[0]}`)
+    machine.kill()
+    const members = (await site.attempt(site.store(first)?.members(), 5000)) ?? []
+    if (members.some(({ peerUrls }) => peerUrls.includes(peerUrlOf(host))))
+      oracle.report(17, 'a removed machine rejoins', `${name}, with ${way}`)
+  }
+  const recover = (request: RecoveryRequest) =>
+    site.complete(site.recoverOn(machine, flags, request))
+  machine.disk = site.cluster.copyOf(disk)
+  await recover({ from: 'cluster' })
+  await attempt('recover on its old data')
+  machine.wipeDisk()
+  await recover({})
+  await attempt('recover on an empty disk')
+  if (site.names.length < 3) return
+  const down = site.names.at(-1)
+  await site.stop([down])
+  await site.wait(4000)
+  machine.wipeDisk()
+  await attempt('--replace', `--replace=${down}`)
+}
+
+export const removalBugs: readonly ExplorerBug[] = [
+  {
+    name: 'a cluster expects the members that it has removed',
+    steps: '3: shrink c, blackout, recover a local',
+    violation: 'rule 17, a removed machine rejoins',
+    inject: () => {
+      const { expectedMachines } = admission
+      const removed = { name: 'c', peerUrls: [peerUrlOf('c')] }
+      return vi
+        .spyOn(admission, 'expectedMachines')
+        .mockImplementation((...given) => [...expectedMachines(...given), removed])
+    },
+  },
+]
