@@ -262,7 +262,8 @@ export class PeerHost {
 function listensAtOnce({ configuration, identity, recovery }: PeerHostOptions): boolean {
   if (identity.initialMembers.some(({ id }) => id !== identity.memberId)) return true
   if (configuration.listenPeerUrls === undefined) return false
-  if (configuration.initialCluster.length > 1 || recovery?.seed?.formerMembers.length) return true
+  if (configuration.initialCluster.length > 1) return true
+  if (recovery?.seed?.formerMembers.some(({ name }) => name !== configuration.name)) return true
   return exposedPeerUrl(configuration, [], true) === undefined
 }
 
