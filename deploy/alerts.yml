@@ -347,6 +347,15 @@ groups:
         annotations:
           summary: The backup is gone, or is another one{{ range $i, $s := printf "metastore_problem{problem='backup-missing',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: Mount the backup's disk, or put its files back. This clears once the member finds them. If you emptied or replaced the backup on purpose, run `metastore accept backup-missing --config-file FILE` on the member's machine.
+      - alert: MetastoreBackupNotContinuous
+        expr: max by (job, namespace) (metastore_problem{problem="backup-not-continuous"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: backup-not-continuous
+        annotations:
+          summary: A restored cluster saves only scheduled snapshots
+          description: If it replaces the cluster that wrote the backup, restart each member with `--backup-continuous`. Otherwise give it its own `--backup-directory`, or keep to snapshots with `--backup-continuous=false`.
       - alert: MetastoreRecoveryIgnored
         expr: max by (job, namespace) (metastore_problem{problem="recovery-ignored"} == 1)
         for: 1m

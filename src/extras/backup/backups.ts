@@ -18,7 +18,7 @@ import { KeyCheck } from './monitor/key-check.js'
 import { BackupMonitor, type Recoveries } from './monitor/monitor.js'
 import { placeIdOf, placeOf } from './place.js'
 import { ScheduledBackups } from './scheduled-backups.js'
-import { isSharedTarget } from './shared-target.js'
+import { type Sharing, sharingOf } from './shared-target.js'
 import { checkStoredRecords } from './stored-records.js'
 
 /** A gap cannot be repaired, so it is reported only for long enough to be noticed. */
@@ -47,6 +47,7 @@ export class Backups {
   #lastError: string | undefined
   /** When the target last failed to show whether it is shared. Undefined once it has. */
   #unreadMs: number | undefined
+  #sharing: Sharing = 'own'
 
   constructor(
     data: OpenedData,
@@ -105,18 +106,17 @@ export class Backups {
   async #beginIfKnown(topics: Topics, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#data.environment
     if (clock.nowMs() < (this.#unreadMs ?? Number.NEGATIVE_INFINITY) + sharingRetryMs) return
-    const isShared = await isSharedTarget(this.#data, this.#target, signal).catch(
-      (error: unknown) => {
-        if (signal.aborted || hasCode(error, 'no-leader')) return undefined
-        if (this.#unreadMs === undefined) logger.error('backup failed', { error })
-        this.#unreadMs = clock.nowMs()
-        this.#key.onFailure(error)
-        return undefined
-      },
-    )
-    if (isShared === undefined || signal.aborted) return
+    const sharing = await sharingOf(this.#data, this.#target, signal).catch((error: unknown) => {
+      if (signal.aborted || hasCode(error, 'no-leader')) return undefined
+      if (this.#unreadMs === undefined) logger.error('backup failed', { error })
+      this.#unreadMs = clock.nowMs()
+      this.#key.onFailure(error)
+      return undefined
+    })
+    if (sharing === undefined || signal.aborted) return
     this.#unreadMs = undefined
-    if (isShared) {
+    this.#sharing = sharing
+    if (sharing !== 'own') {
       logger.warn("saving only scheduled snapshots, because the backup holds another cluster's", {
         location: this.#target.locate(),
         hint: 'for a continuous backup, give this cluster its own --backup-directory, or pass --backup-continuous if the others are gone',
@@ -244,8 +244,15 @@ export class Backups {
       ...restore,
       ...this.#memory.problems(),
       ...this.#gapProblems(),
+      ...this.#sharingProblems(),
       ...(this.monitor?.timelineProblems() ?? []),
     ]
+  }
+
+  #sharingProblems(): Problem[] {
+    if (this.#sharing !== 'unclear') return []
+    const message = `member ${this.#data.configuration.name} saves only scheduled snapshots, because the backup is of a cluster at other addresses`
+    return [problem('backup-not-continuous', message)]
   }
 
   #gapProblems(): Problem[] {

@@ -92,6 +92,11 @@ export async function repairBackup({ site }: Scene, findings: readonly Problem[]
       if (!error.message.includes('records no missing backup')) throw error
     })
   }
+  if (findings.some(({ id }) => id === 'backup-not-continuous')) {
+    site.backup.flags = [...site.backup.flags, '--backup-continuous']
+    // The next round starts them.
+    await site.stop(site.names)
+  }
   if (!findings.some(({ remedy }) => remedy.includes('--verify'))) return
   await site.backup.audit()
   await removeDamaged(site)

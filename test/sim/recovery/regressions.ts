@@ -155,6 +155,11 @@ export const regressions = [
     steps: '3 backup keys auto wal topics programs: partition c, wipe ab, recover c backup',
   },
   {
+    fault: 'the status passes although a restore at new addresses has ended the continuous backup',
+    seed: 78100775,
+    steps: '3 backup: wait, snapshot, blackout, move abc, restore-file',
+  },
+  {
     fault: 'a recovered cluster takes the backup that it has claimed for a shared one',
     seed: 7009,
     steps:

@@ -144,6 +144,37 @@ test('a cluster that was restored from its scheduled snapshots begins an archive
   await expectRestore(cluster)
 })
 
+/** Replaces `a` with a restore of its newest snapshot at the address `z`. */
+async function restoreElsewhere(cluster: SimulatedCluster) {
+  cluster.kill('a')
+  const machine = cluster.addIsolatedMachine('z')
+  const own = [...clusterFlags('z', ['z']), ...flags]
+  await cluster.complete(runFileRestore(machine, own, newestSnapshot(cluster.bucket)))
+  return async (...more: string[]) => {
+    machine.kill()
+    machine.start([...own, ...more])
+    await cluster.advance(8000)
+    const { problems } = await cluster.complete(machine.port.services.statuses.survey())
+    return problems.findings.some(({ id }) => id === 'backup-not-continuous')
+  }
+}
+
+test('a restore at a new address reports that it does not continue the archive, until it is told', async () => {
+  const cluster = await backedUp()
+  const reportsAfterStart = await restoreElsewhere(cluster)
+  const timelines = () => cluster.logs('z', 'started a timeline of the continuous backup').length
+  expect([await reportsAfterStart(), await reportsAfterStart()]).toEqual([true, true])
+  expect([await reportsAfterStart(...scheduled), timelines()]).toEqual([false, 0])
+  expect(await reportsAfterStart('--backup-directory=/own/backups')).toBe(false)
+  expect([await reportsAfterStart('--backup-continuous'), timelines()]).toEqual([false, 2])
+  expect(await reportsAfterStart()).toBe(false)
+})
+
+test('a restore at a new address reports nothing beside scheduled snapshots', async () => {
+  const reportsAfterStart = await restoreElsewhere(await backedUp(scheduled))
+  expect(await reportsAfterStart()).toBe(false)
+})
+
 test('a recovery writes no claim beside scheduled snapshots', async () => {
   const cluster = await backedUp(scheduled)
   await startOther(cluster, scheduled)

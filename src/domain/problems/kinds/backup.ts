@@ -45,6 +45,13 @@ export const backupKinds = {
     title: 'The backup is gone, or is another one',
     remedy: `Mount the backup's disk, or put its files back. This clears once the member finds them. ${advise('accept-missing-backup')}`,
   },
+  'backup-not-continuous': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'A restored cluster saves only scheduled snapshots',
+    remedy:
+      'If it replaces the cluster that wrote the backup, restart each member with `--backup-continuous`. Otherwise give it its own `--backup-directory`, or keep to snapshots with `--backup-continuous=false`.',
+  },
   'recovery-ignored': {
     severity: 'critical',
     scope: 'cluster',
