@@ -2,6 +2,7 @@
 
 import type { ArchivedMember, AwaitedMembers, History } from '../../../archive/format/index.js'
 import { isAt } from '../../../base/network/peer-address.js'
+import { isAmong } from '../ancestry/admission.js'
 import { absentMembers, votersOf, withReturned } from '../ancestry/awaited.js'
 import type { Machine } from '../ancestry/offers.js'
 import { type RecoveryFacts, runningPeers } from './facts.js'
@@ -21,7 +22,10 @@ export function awaitedBy(facts: RecoveryFacts, forkId: string): AwaitedMembers 
   const { prepared } = facts
   // An earlier run may have moved or rewritten the data that listed them.
   const earlier = prepared?.kind === 'seed' ? prepared.ancestry.at(-1)?.awaited : undefined
-  const { voters, members } = recordedVoters(facts) ?? earlier ?? configuredVoters(facts)
+  const recorded = recordedVoters(facts)
+  const { voters, members } = recorded
+    ? withNewMachines(facts, recorded)
+    : (earlier ?? configuredVoters(facts))
   return {
     voters,
     members: members.map(({ name, peerUrls }, at) => ({
@@ -29,6 +33,17 @@ export function awaitedBy(facts: RecoveryFacts, forkId: string): AwaitedMembers 
       name,
       peerUrls,
     })),
+  }
+}
+
+/** A seed that was no member has been configured for this recovery, so its list is up to date. */
+function withNewMachines(facts: RecoveryFacts, recorded: Voters): Voters {
+  if (isAmong(recorded.members, facts)) return recorded
+  const { initialCluster = [] } = facts
+  const added = initialCluster.filter((each) => !isAmong([...recorded.members, facts], each))
+  return {
+    voters: Math.max(recorded.voters, initialCluster.length),
+    members: [...recorded.members, ...added],
   }
 }
 
