@@ -3,6 +3,7 @@ import { formatScenario, shrink } from '../run/exploration.js'
 import { runRecoverySeed } from './explore.js'
 import { recoveryBugs } from './planted-bugs.js'
 import { regressions } from './regressions.js'
+import { removalBugs } from './removed-machines.js'
 import { parseScenario } from './scenario.js'
 
 const scenarios = new Set([
@@ -30,7 +31,8 @@ const scenarios = new Set([
   '1 auto: grow, grow, old-disk a, start a',
   '3: fill b, shrink a, grow',
   '3 backup: drill-on-retired a',
-  ...recoveryBugs.map(({ steps }) => steps),
+  '5 backup auto: shrink c, blackout, recover a local',
+  ...[...recoveryBugs, ...removalBugs].map(({ steps }) => steps),
 ])
 
 test.for([...scenarios])('the rules hold for %s', async (steps) => {
