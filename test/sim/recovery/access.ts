@@ -1,6 +1,8 @@
-// Rule 7: a recovery opens no door unannounced. Here, access only ever narrows, unless a recovery undoes that.
+// Rule 7: no procedure lets a removed user or an old password back in, or turns authentication off, where newer
+// access was readable. Here, access only ever narrows, unless the operator passes `--keep-access=false`.
 
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
+import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { UserAddOptions } from '../../../src/wire/index.js'
 import type { DiskRecord, Group, Ledger } from './ledger.js'
 import type { CommandResult, Site } from './site.js'
@@ -15,6 +17,8 @@ interface Evidence {
 interface Access {
   readonly isEnabled: boolean
   readonly users: readonly string[]
+  /** When root's password was set. */
+  readonly passwordMs: number
 }
 
 /** What a prepared seed may serve. */
@@ -29,32 +33,48 @@ const users = ['root', 'u1', 'u2', 'u3']
 const accessAt = new WeakMap<object, Access>()
 const expectations = new WeakMap<DiskRecord, Expectation>()
 
-/** Users without a password need no hashing. */
+/** The sites in which the operator has asked for old access. */
+const reopened = new WeakSet<Site>()
+
 export async function addUsers(site: Site): Promise<void> {
   const { auth } = site.store('a')
-  const options = UserAddOptions.create({ noPassword: true })
-  const added = users.map((name) =>
-    auth.change({ userAdd: { name, password: '', hashedPassword: '', options } }),
-  )
-  await site.complete(Promise.all(added))
+  // bcrypt runs on a real thread, which simulated time does not wait for.
+  const { hash } = BcryptPasswords.prototype
+  BcryptPasswords.prototype.hash = async () => 'password-set-at-0.'
+  const added = users.map((name) => {
+    const options = UserAddOptions.create({ noPassword: name !== 'root' })
+    return auth.change({ userAdd: { name, password: 'first', hashedPassword: '', options } })
+  })
+  await site.complete(Promise.all(added)).finally(() => {
+    BcryptPasswords.prototype.hash = hash
+  })
   await site.complete(auth.change({ userGrantRole: { user: 'root', role: 'root' } }))
 }
 
-/** Removes a user, and enables authentication. */
+/** Removes a user, changes root's password, and enables authentication. */
 export async function restrict(site: Site, name: string | undefined): Promise<void> {
   const last = name && (await accessOf(site, name))?.users.at(-1)
   if (!last) return
+  const hashedPassword = btoa(`password-set-at-${Math.floor(site.nowMs)}.`)
   for (const change of [
     ...(last === 'root' ? [] : [{ userDelete: { name: last } }]),
+    { userChangePassword: { name: 'root', password: '', hashedPassword } },
     { enable: {} },
   ])
     await site.attempt(site.store(name)?.auth.change(change), 1000)
 }
 
 async function accessOf(site: Site, name: string): Promise<Access | undefined> {
-  const auth = site.store(name)?.auth
-  const listed = await site.attempt(auth?.users(), 500)
-  return listed && { isEnabled: auth.status().enabled, users: listed.users }
+  const store = site.store(name)
+  const read = async () => {
+    const { users } = await store.auth.users()
+    // Only a snapshot shows a password's hash.
+    let saved = ''
+    for await (const { blob } of store.snapshot({})) saved += Buffer.from(blob).toString('latin1')
+    const passwordMs = Number(/password-set-at-(\d+)\./.exec(saved)?.[1] ?? Infinity)
+    return { isEnabled: store.auth.status().enabled, users, passwordMs }
+  }
+  return store && site.attempt(read(), 500)
 }
 
 /** Notes the newest access that the run could read: that of the last write on its disk or in the backup. */
@@ -63,6 +83,7 @@ export function expectAccess(
   { name, request, plan, isDone }: CommandResult & { name: string; request: RecoveryRequest },
 ): void {
   if (!site.has('users') || (plan && !isDone)) return
+  if (request.keepsAccess === false) reopened.add(site)
   const disk = ledger.disks.get(name)
   expectations.delete(disk)
   if (plan?.action !== 'seed') return
@@ -75,14 +96,18 @@ export function expectAccess(
   // Nothing says which of two eras is the newer, unless one was recovered from the other.
   const isClear = ledger.eras.every((era) => era === last?.era || last?.era.ancestors.includes(era))
   if (!newest || !isClear) return
-  const { authentication, returningUsers = [] } = plan.access?.changes ?? {}
-  const announced = [...returningUsers, ...(authentication === 'off' ? ['anyone'] : [])]
+  const { authentication, returningUsers = [], passwords = [] } = plan.access?.changes ?? {}
+  const announced = [
+    ...returningUsers,
+    ...passwords.map((user) => `${user}'s old password`),
+    ...(authentication === 'off' ? ['anyone'] : []),
+  ]
   expectations.set(disk, { newest, announced, isKept: request.keepsAccess !== false })
 }
 
 export async function opensNoDoor({ site, ledger, groups, report }: Evidence): Promise<void> {
   if (!site.has('users')) return
-  for (const { names, era, written } of groups) {
+  for (const { names, era, keys, written } of groups) {
     const served = (await Promise.all(names.map((name) => accessOf(site, name)))).filter(Boolean)
     if (new Set(served.map((access) => JSON.stringify(access))).size > 1)
       report('members of one cluster have different users', `${names}`)
@@ -90,10 +115,17 @@ export async function opensNoDoor({ site, ledger, groups, report }: Evidence): P
     if (!access) continue
     for (const key of written) accessAt.set(ledger.writes.get(key), access)
     const seed = [...ledger.disks.values()].find((disk) => disk.era === era)
-    const { newest, announced, isKept } = (era.recovery && expectations.get(seed)) || {}
+    // Any other procedure, such as an automatic restore, has at least the access of the last write that it kept.
+    const last = [...ledger.writes].findLast(
+      ([key, write]) => write.era !== era && keys.includes(key),
+    )
+    const inherited = { newest: last && accessAt.get(last[1]), announced: [], isKept: true }
+    const { newest, announced, isKept } =
+      (era.recovery && expectations.get(seed)) || (reopened.has(site) ? {} : inherited)
     if (!newest) continue
     const admitted = [
       ...access.users.filter((user) => !newest.users.includes(user)),
+      ...(access.passwordMs < newest.passwordMs ? ["root's old password"] : []),
       ...(newest.isEnabled && !access.isEnabled ? ['anyone'] : []),
     ]
     if (isKept && admitted.length > 0) report('access widens by default', `to ${admitted}`)

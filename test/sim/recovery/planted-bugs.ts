@@ -71,6 +71,12 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     inject: ignoreAccess,
   },
   {
+    name: 'a restore keeps the newest users, but with their old passwords',
+    steps: '1 backup users: wait, wait, restrict, blackout, recover a to',
+    violation: 'rule 7, access widens by default',
+    inject: keepOldPasswords,
+  },
+  {
     name: 'a restore ignores the mark of an abandoned backup',
     steps: '3 backup auto: move-backup',
     violation: 'rule 9, an abandoned backup is restored unasked',
@@ -163,6 +169,18 @@ function keepRevision(): Disposable {
 
 function ignoreAccess(): Disposable {
   return vi.spyOn(access, 'planAccess').mockImplementation((_facts, plan) => plan)
+}
+
+function keepOldPasswords(): Disposable {
+  const { planAccess } = access
+  return vi.spyOn(access, 'planAccess').mockImplementation((facts, given, found, keepsAccess) => {
+    const plan = planAccess(facts, given, found, keepsAccess)
+    if (plan.action !== 'seed' || !plan.keptAccess) return plan
+    const users = plan.keptAccess.users.map(
+      (user) => found.source.auth.users.find(({ name }) => name.equals(user.name)) ?? user,
+    )
+    return { ...plan, keptAccess: { ...plan.keptAccess, users } }
+  })
 }
 
 function omitNextSteps(): Disposable {
