@@ -128,6 +128,7 @@ const snapshot = {
             'than any in the new cluster. History is compacted; 0 preserves revisions and history ' +
             '(default: a billion or more, by the clock, or by the token for a cluster)',
         ),
+        keepAccessFlag,
         backupKeyFlag,
         dryRunFlag,
         resultJsonFlag,

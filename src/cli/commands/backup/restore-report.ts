@@ -10,11 +10,15 @@ import type { SnapshotReading } from './snapshot-objects.js'
 
 export interface RestoreRequest
   extends Pick<RestoreFileOptions, 'environment' | 'configuration' | 'raisedBy'>,
-    SnapshotReading {}
+    SnapshotReading {
+  readonly keepsAccess: boolean
+}
 
 export interface RestoreReport extends RestoredFile {
   /** Where the records were expected. */
   readonly recordsPath: string
+  /** The copy whose users and roles have replaced the file's. */
+  readonly accessFrom: string | undefined
 }
 
 export function printReport(
@@ -47,6 +51,12 @@ export function printReport(
       )
     }
     printLine(stdout, `revision ${revision}`)
+  }
+  if (report.accessFrom !== undefined) {
+    printProblem(
+      stderr,
+      `kept the newer users, roles and passwords of ${report.accessFrom}; to take the file's, restore with --keep-access=false`,
+    )
   }
   if (records === undefined && topics > 0) {
     printProblem(

@@ -30,6 +30,7 @@ import { EtcdSnapshot, raiseRevision } from '../../../store/backup/index.js'
 import { MemoryEngine } from '../../../store/engine/index.js'
 import { ancestryCommand, ReplicatedState } from '../../../store/index.js'
 import {
+  type AuthContents,
   type Change,
   type Lease,
   restoreContents,
@@ -109,6 +110,8 @@ export interface RestoreOptions extends InstallOptions {
   readonly highest?: { readonly revision: number; readonly term: number } | undefined
   /** For a loader, the other known copies of the data, given what identifies the source. */
   readonly otherCopies?: ((source: Origin) => readonly OtherCopy[]) | undefined
+  /** Newer users and roles, which replace those of the source. */
+  readonly auth?: AuthContents | undefined
   /** The encoded ancestry to keep. Needs a raised revision. */
   readonly ancestry?: string | undefined
   /** Amount to add to the snapshot's revision; 0 preserves revisions and history. */
@@ -303,7 +306,12 @@ export async function restore(
   let summary = found?.summary
   await create(identity, async (directory) => {
     const ancestry = options.ancestry ? ancestryCommand(options.ancestry) : undefined
-    const restored = { ...contents, ancestry, chooseCompaction }
+    const restored = {
+      ...contents,
+      auth: options.auth ?? contents.auth,
+      ancestry,
+      chooseCompaction,
+    }
     await fill(directory, restored, source.spill, { ...options, term })
     // Without the file, the directory would look like one that has already run.
     const directoryId = randomPositiveId(environment.random)

@@ -43,7 +43,7 @@ export async function restoredSpans(
 
 /** After a return to a moment, a partition continues from a local replica that had more by then than the backup. */
 export async function withLocalRecords(
-  { configuration, environment }: Run,
+  { configuration, environment }: Pick<Run, 'configuration' | 'environment'>,
   local: LocalData,
   { spans: restored, standings, untilMs, history }: Contents,
 ): Promise<Spans> {

@@ -21,7 +21,7 @@ import { messageOf } from '../../../base/errors/errors.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { decodeAccess, type KeyValueState, withRemovedNames } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
-import { withSnapshot } from '../../backup/restore/restore.js'
+import { nameFile, withSnapshot } from '../../backup/restore/restore.js'
 import { planWithin } from '../../backup/restore/restore-point.js'
 import { ownOffer } from './copies.js'
 import type { Contents, LocalData, RecoveryFacts, Spans } from './facts.js'
@@ -47,14 +47,19 @@ type Findings = {
   readonly blocked: string[]
 }
 
+export type ReviewedRun = Pick<
+  Run,
+  'configuration' | 'environment' | 'configured' | 'source' | 'onProgress'
+>
+
 /** Completes the plans of one run. A replay can take long, so none is repeated. */
 export class SourceReview {
-  readonly #run: Run
+  readonly #run: ReviewedRun
   readonly #keepsAccess: boolean | undefined
   readonly #read = new Map<string, AccessState>()
   readonly #measured = new Map<string, Spans>()
 
-  constructor(run: Run, keepsAccess: boolean | undefined) {
+  constructor(run: ReviewedRun, keepsAccess: boolean | undefined) {
     this.#run = run
     this.#keepsAccess = keepsAccess
   }
@@ -64,6 +69,22 @@ export class SourceReview {
     const found = await this.#look(facts, plan)
     const checked = planAccess(facts, plan, found, this.#keepsAccess ?? true)
     return checked.action === 'seed' ? this.#withLosses(facts, checked, found) : checked
+  }
+
+  /** For `snapshot restore`, which has no local data, and reports unreadable backups itself. */
+  async lookAtFile(
+    file: Extract<RestoreSource, { kind: 'snapshot' }>,
+  ): Promise<AccessFacts & { readonly source: AccessState }> {
+    const read = async (snapshot: EtcdSnapshot) => {
+      const { auth, revision } = snapshot
+      const { members } = await snapshot.cluster().catch(nameFile(file.path))
+      return { label: 'the source', auth, revision, contents: snapshotContents(snapshot, members) }
+    }
+    const source = await withSnapshot(file.path, read, file.files)
+    const found: Findings = { others: [], unread: [], blocked: [] }
+    if (this.#run.configured) await this.#addArchive(found, this.#run.configured, 'the backup')
+    await this.#addBeside(found, file)
+    return { ...found, source, blocked: [], isAtEnd: false }
   }
 
   async #withLosses(facts: RecoveryFacts, plan: SeedPlan, found: AccessFacts): Promise<SeedPlan> {

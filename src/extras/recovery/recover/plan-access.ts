@@ -36,7 +36,7 @@ export interface AccessFacts {
 /** A token is valid from its auth revision on, and a copy that was not read may have issued later ones. */
 const authRaise = 1_000_000
 
-const takeSource =
+export const takeSource =
   "to accept the source's users, passwords and authentication state, add --keep-access=false"
 
 export type AccessChoice =

@@ -1,6 +1,7 @@
-import { writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { snapshotName } from '../../../../src/archive/format/index.js'
 import { freePort } from '../../../../src/embed/testing/free-ports.js'
 import { startMember } from '../../../support/member-process.js'
 import { runLine } from '../../../support/run-command.js'
@@ -81,4 +82,38 @@ test('recover keeps the newest access, and names what --keep-access=false would 
     undefined,
   ])
   expect(await get(await login('current'))).toMatchObject([{ value: btoa('old') }])
+})
+
+test('snapshot restore keeps the newer access beside its file, or stops a cluster', async () => {
+  await using folder = await temporaryFolder('restore')
+  const at = (name: string) => join(folder.path, name)
+  await mkdir(at('backups'))
+  const [old, newer] = [1, 2].map((day) => at(`backups/${snapshotName(Date.UTC(2026, 0, day))}`))
+  const users = async (endpoint: string) =>
+    (await runLine('user list --json', { ETCDCTL_ENDPOINTS: endpoint })).out
+  {
+    await using member = await startMember({ engine: 'level', dataDirectory: at('data') })
+    const url = `http://${member.endpoint}/v3/auth/user`
+    const body = JSON.stringify({ name: 'former', options: { no_password: true } })
+    for (const [change, file] of [
+      ['add', old],
+      ['delete', newer],
+    ]) {
+      await (await fetch(`${url}/${change}`, { method: 'POST', body })).text()
+      await runLine(`snapshot save ${file}`, { ETCDCTL_ENDPOINTS: member.endpoint })
+    }
+  }
+  const restore = (file: string, directory: string, more = '') =>
+    runLine(`snapshot restore ${file} --data-dir ${at(directory)} ${more}`.trim(), {})
+  const cluster =
+    '--name a --initial-advertise-peer-urls http://127.0.0.1:1 --initial-cluster a=http://127.0.0.1:1,b=http://127.0.0.1:2'
+  expect((await restore(old, 'a', cluster)).err).toContain('would widen access')
+  expect(await restore(old, 'a', `${cluster} --keep-access=false`)).toMatchObject({ code: 0 })
+  expect(await restore(newer, 'b', cluster)).toMatchObject({ code: 0 })
+  expect((await restore(old, 'kept')).err).toContain('kept the newer users')
+  await restore(old, 'taken', '--keep-access=false')
+  for (const name of ['kept', 'taken']) {
+    await using member = await startMember({ engine: 'level', dataDirectory: at(name) })
+    expect((await users(member.endpoint)).includes('former'), name).toBe(name === 'taken')
+  }
 })
