@@ -80,7 +80,7 @@ async function tryToReturn({ site, oracle }: Stage, name: string, { host, disk }
 export const removalBugs: readonly ExplorerBug[] = [
   {
     name: 'a cluster expects the members that it has removed',
-    steps: '3: shrink c, blackout, recover a local',
+    steps: '5: shrink c, blackout, recover a local',
     violation: 'rule 17, a removed machine rejoins',
     inject: () => {
       const { expectedMachines } = admission
