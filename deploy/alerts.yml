@@ -489,15 +489,6 @@ groups:
         annotations:
           summary: A peer port bypasses authentication{{ range $i, $s := printf "metastore_problem{problem='peer-port-exposed',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
           description: If only members can reach the peer ports or use their addresses, start each member with `ETCD_PEER_PORT_FIREWALLED=true` or `--peer-port-firewalled`. Otherwise, use https peer URLs with `--peer-trusted-ca-file`. Until then, the member cannot restart.
-      - alert: MetastoreRecoveryDisabledAuth
-        expr: max by (job, namespace) (metastore_problem{problem="recovery-disabled-auth"} == 1)
-        for: 5m
-        labels:
-          severity: warning
-          problem: recovery-disabled-auth
-        annotations:
-          summary: A recovery has turned authentication off
-          description: Run `metastore auth enable`, and check `metastore user list`. If it is meant to be off, confirm that with `etcdctl auth disable`.
       - alert: MetastoreDiskFull
         expr: max by (job, namespace) (metastore_problem{problem="disk-full"} == 1)
         for: 1m

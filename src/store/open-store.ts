@@ -302,7 +302,6 @@ function connect(
     jsonWebTokens: options.jsonWebTokens,
     onPermissionsChanged: () => hub.permissionsChanged(),
     checkEnable: options.checkAuthEnable,
-    onDisabled: (request) => cluster.confirmAuthOff(request),
   })
   const { memberId, requestTimeoutMs = nodeDefaults.requestTimeoutMs } = options.node
   return new ReplicatedStore({

@@ -230,14 +230,6 @@ export const problemRemedies = {
   'update-admin-folder': safe({
     text: () => 'If your `admin/` is an older copy, update it instead.',
   }),
-  'enable-auth-again': safe({
-    commands: () => ['metastore auth enable', 'metastore user list'],
-    text: ([enable, list]) => `Run \`${enable}\`, and check \`${list}\`.`,
-  }),
-  'confirm-auth-off': safe({
-    commands: () => ['etcdctl auth disable'],
-    text: ([disable]) => `If it is meant to be off, confirm that with \`${disable}\`.`,
-  }),
   'open-member-list': safe({
     commands: () => ['--anonymous-client-urls'],
     text: ([flag]) =>

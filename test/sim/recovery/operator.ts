@@ -2,7 +2,6 @@ import { decodeAncestry } from '../../../src/archive/format/index.js'
 import { remedies } from '../../../src/domain/remedies/advise.js'
 import { absentMembers } from '../../../src/extras/recovery/ancestry/awaited.js'
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
-import { enableAuth } from '../../../src/store/index.js'
 import { findRemedy } from '../../remedies/printed.js'
 import { peerUrlOf } from '../world/machine.js'
 import { isBackedUp, isLasting, mayMissFault, repairBackup } from './backup-rules.js'
@@ -214,8 +213,6 @@ export class Operator {
       if (hasPassed && needsChoice && group.era.recovery)
         oracle.report(5, 'the status passes, and then asks for another recovery', obstacle)
       if (waitMs > 4000 && needsChoice) return this.#keep(group.names).then(() => obstacle)
-      if (findings.some(({ id }) => id === 'recovery-disabled-auth'))
-        await site.attempt(enableAuth(site.store(first), { users: {} }), 10_000)
       if (waitMs > 4000) await repairBackup({ site, oracle }, findings)
       // The next round starts them with the current list.
       if (waitMs > 4000 && findings.some(({ id }) => id === 'initial-cluster-outdated'))

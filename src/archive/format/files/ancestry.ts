@@ -52,9 +52,7 @@ export interface Fork {
   readonly replaces: readonly string[]
   /** Whether it returned to a moment or a snapshot, and so takes no later topic records. */
   readonly isReturn?: boolean | undefined
-  /** Whether it began without authentication, which the newest state that the recovery could read had enabled. */
-  readonly turnedAuthOff?: boolean | undefined
-  /** Like {@link turnedAuthOff}, which the operator's decision removes, it changes once the history has begun. */
+  /** The only field that changes once the history has begun. */
   readonly awaited?: AwaitedMembers | undefined
 }
 
@@ -141,7 +139,6 @@ export const forkSchema: v.GenericSchema<unknown, Fork> = v.object({
   givenUp: v.array(extent),
   replaces: v.array(v.string()),
   isReturn: v.optional(v.boolean()),
-  turnedAuthOff: v.optional(v.boolean()),
   awaited: v.optional(v.object({ voters: countSchema, members: v.array(awaitedMember) })),
 })
 

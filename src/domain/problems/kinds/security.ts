@@ -77,10 +77,4 @@ export const securityKinds = {
     title: 'A peer port bypasses authentication',
     remedy: `${advise('protect-peer-port')} Until then, the member cannot restart.`,
   },
-  'recovery-disabled-auth': {
-    severity: 'warning',
-    scope: 'cluster',
-    title: 'A recovery has turned authentication off',
-    remedy: [advise('enable-auth-again'), advise('confirm-auth-off')].join(' '),
-  },
 } as const satisfies Record<string, ProblemKind>

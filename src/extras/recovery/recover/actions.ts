@@ -77,7 +77,6 @@ async function prepareSeed(
     // The start replaces the users in the entry that raises the revision.
     revision: plan.keptAccess ? revision + 1 : revision,
     isReturn: facts.named && isReturn(facts.named),
-    turnedAuthOff: plan.access?.turnsAuthOff,
     dateMs: environment.clock.dateMs(),
   })
   await register.offer(facts, offerOf(facts, record, undefined))

@@ -2,7 +2,6 @@
 
 import { type History, isReplaced, newUrlOf } from '../../../archive/format/index.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
-import { hasTurnedAuthOff } from '../ancestry/auth-off.js'
 import { hasWritesOf, isGivenUp } from '../ancestry/compare.js'
 import { isRelated, mayOverlap } from '../ancestry/infer.js'
 import { compareAccess, describeChanges, listNames } from './access-changes.js'
@@ -77,9 +76,7 @@ export function chooseAccess(found: AccessFacts, keepsAccess: boolean): AccessCh
     others.filter((each) => !(skipsBlank && isBlank(each, source))),
   )
   const unknown = unread.map((each) => `not compared: ${each}`)
-  // The source's ancestry may lack an earlier recovery whose effect nobody has confirmed yet.
-  const wasOn = newest?.auth.isEnabled || hasTurnedAuthOff(newest?.history?.ancestry ?? [])
-  const access = { comparedWith: newest?.label, unread, turnsAuthOff: false }
+  const access = { comparedWith: newest?.label, unread }
   if (newest === undefined) {
     if (keepsAccess && found.blocked.length > 0 && source?.auth.users.length) {
       const doubt = 'users may have been removed or changed in a copy that cannot be read here'
@@ -100,8 +97,7 @@ export function chooseAccess(found: AccessFacts, keepsAccess: boolean): AccessCh
       ...(lines.length > 0 ? lines : ['no user, password or permission differs']),
       ...unknown,
     ]
-    const turnsAuthOff = wasOn && source?.auth.isEnabled === false
-    return { access: { ...access, changes, notes, turnsAuthOff } }
+    return { access: { ...access, changes, notes } }
   }
   if (source === undefined) {
     const doubt = `the source cannot be read, so its access cannot be compared with ${newest.label}`
@@ -123,7 +119,7 @@ export function chooseAccess(found: AccessFacts, keepsAccess: boolean): AccessCh
     ...(changes && describeChanges(changes).length > 0 ? [takeSource] : []),
   ]
   return {
-    access: { ...access, notes, droppedUsers, turnsAuthOff: wasOn && !newest.auth.isEnabled },
+    access: { ...access, notes, droppedUsers },
     keptAccess: { ...newest.auth, revision: highest + authRaise },
   }
 }

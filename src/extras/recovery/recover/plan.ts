@@ -47,7 +47,6 @@ export interface AccessReport {
   readonly droppedUsers?: readonly string[] | undefined
   /** The copies that may be newer still. */
   readonly unread: readonly string[]
-  readonly turnsAuthOff: boolean
   readonly notes: readonly string[]
 }
 

@@ -136,7 +136,7 @@ export function withFork(
   facts: RecoveryFacts,
   seed: SeedRecord,
   source: History,
-  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision' | 'isReturn' | 'turnedAuthOff'>,
+  least: Pick<Fork, 'givenUp' | 'dateMs' | 'revision' | 'isReturn'>,
 ): SeedRecord {
   const highest = highestOf(facts, seed.highest)
   const started = startedForks(facts)
@@ -164,7 +164,6 @@ export function withFork(
     givenUp: least.givenUp,
     replaces: [...new Set(replaces)].slice(0, maxReplaced),
     ...(least.isReturn && { isReturn: true }),
-    ...(least.turnedAuthOff && { turnedAuthOff: true }),
     awaited: awaitedBy(facts, seed.id),
   }
   return { ...seed, highest, ancestry: ancestryAfter(source, fork) }

@@ -11,14 +11,12 @@ import {
 import type { Target } from '../../../archive/target/index.js'
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { Job } from '../../../base/async/jobs.js'
-import { asProgram } from '../../../base/caller.js'
 import { toHexId } from '../../../base/ids.js'
 import { withDeadline } from '../../../base/time/clock.js'
 import { type Problem, problem } from '../../../domain/problems/kinds.js'
 import type { PeerHost } from '../../../member/peers/peer-host.js'
 import type { IdentifiedStartup } from '../../../member/startup.js'
 import type { MemberInfo, ReplicatedStore } from '../../../store/index.js'
-import { hasTurnedAuthOff, withAuthDecided } from '../ancestry/auth-off.js'
 import {
   absentMembers,
   mayGetReports,
@@ -51,7 +49,6 @@ export class RecoveryProgress {
     store.cluster.amendAtRemoval((text, members, id) =>
       this.#amended(text, (fork) => withRemoved(fork, members, id)),
     )
-    store.cluster.amendAtAuthOff((text) => this.#withAuthDecided(text))
     const returns = new Job('noting the members that return after a recovery', {
       clock: startup.environment.clock,
       isLeader: this.#isLeader,
@@ -82,21 +79,6 @@ export class RecoveryProgress {
   }
 
   get problems(): Problem[] {
-    return [...this.#authProblems, ...this.#memberProblems]
-  }
-
-  get #authProblems(): Problem[] {
-    const { gate, recorded } = this.#store
-    if (!gate.isOpen || !hasTurnedAuthOff(this.#decode(recorded.ancestry))) return []
-    if (this.#isAuthEnabled) return []
-    return [problem('recovery-disabled-auth', 'every client can read and write every key')]
-  }
-
-  get #isAuthEnabled(): boolean {
-    return this.#store.auth.status(asProgram).enabled
-  }
-
-  get #memberProblems(): Problem[] {
     const fork = this.#fork
     if (fork === undefined) return []
     const stranded = strandedMembers(fork).map(({ id, name, peerUrls, strandedRevision }) =>
@@ -134,18 +116,13 @@ export class RecoveryProgress {
     return amended === encodeAncestry(ancestry) ? text : amended
   }
 
-  #withAuthDecided(text: string): string {
-    const ancestry = this.#decode(text)
-    return hasTurnedAuthOff(ancestry) ? encodeAncestry(withAuthDecided(ancestry)) : text
-  }
-
   async #record(offers: readonly Offer[], signal: CancelSignal | undefined): Promise<void> {
     const { environment, identity, recovery } = this.#startup
     // Until then, the data of a seed has the fork of the recovery before.
     if (!this.#isLeader() || recovery?.seed?.stage === 'forcing') return
     const own = offers.filter(({ history }) => history?.clusterId === identity.clusterId)
     const amend = (text: string, members: readonly MemberInfo[]) =>
-      this.#amended(this.#isAuthEnabled ? this.#withAuthDecided(text) : text, (fork, ancestry) =>
+      this.#amended(text, (fork, ancestry) =>
         withReturned(
           own.reduce((reported, offer) => withReport(reported, ancestry, offer), fork),
           members,
