@@ -113,6 +113,7 @@ describe('maskSecrets', () => {
     '<db>Password=§;Server=a</db>',
     'curl -H "Authorization: §" -H "X-Api-Key: §" -u app:§ a.test',
     'Bearer §',
+    'db.password §',
     'mysql -u app -p§ shop',
     'port 6379\nrequirepass §',
   ])('masks the secret in %j', (shape) => {
@@ -136,6 +137,7 @@ describe('maskSecrets', () => {
     ['REDIS_AUTH', 'tulip41', '********'],
     ['db', 'postgres://app:12/a@b@db/app', 'postgres://app:********@db/app'],
     ['session', 'eyJhIjoxfQ.eyJiIjoyfQ.c2ln', '********'],
+    ['api', 'https://app:/ab@host', 'https://app:********@host'],
     ['USE_AUTH', 'true', undefined],
     ['services/auth', 'http://auth:8080', undefined],
     ['app/auth', '{"enabled":true}', undefined],
@@ -150,6 +152,7 @@ describe('maskSecrets', () => {
     'https://shop.test:8443/team/@ada http://[::1]:80/a@b postgres://db:5432/a?user=b@c',
     'login --password-stdin a --password --port 1 --token-file /a --no-password db --auth none',
     'usage: login <user> <password>',
+    'docker run mysql -p3306:3306 file://C:/a/@b',
     'Use Bearer authentication',
     'tolerations:\n  - key: disk\n    value: ssd',
   ])('leaves %j readable', (value) => {

@@ -113,6 +113,8 @@ test('a password that looks like a reference is blamed first, unquoted, and can 
   )
   expect(withPassword('x$${hunter}y').url).toBe('<x${hunter}y>')
   expect(() => expand({ '': { password: '"${PASWORD}"' } })).toThrow('${PASWORD}')
+  expect(() => expand({ '': { url: 'db://me:x${hunter}y@db' } })).toThrow('"url": a reference is')
+  expect(() => expand({ '': { url: 'db://me:${PASWORD}@db' } })).toThrow('${PASWORD}')
 })
 
 describe('with several prefixes', () => {

@@ -30,7 +30,7 @@ const dsnPasswords =
 const oraclePasswords = /jdbc:oracle:\w{1,10}:[\w$#]{1,200}\/(\S{1,200})@/dg
 /** A password with a slash. Digits before the slash are a port, as in `https://host:8443/@ada`. */
 const slashedPasswords =
-  /:\/\/[^ \t\r\n/:"[]*:(?!(?:\d{1,5}|\$\{?\w{1,200}\}?)[/,;?#]|[/\\])((?:(?!:\/\/)[^ \t\r\n"@]){1,1000})@/dg
+  /:\/\/[^ \t\r\n/:"[]*:(?!(?:\d{1,5}|\$\{?\w{1,200}\}?)[/,;?#]|(?<=\/[A-Z]:)[/\\])((?:(?!:\/\/)[^ \t\r\n"@]){1,1000})@/dg
 /** A database's path has no "@", so the password extends to the last one before any parameter. */
 const databasePasswords =
   /(?:postgres(?:ql)?|mysql|mariadb|mongodb|rediss?|amqps?)(?:\+\w{1,20})?:\/\/[^ \t\r\n/:"[]*:((?:(?!:\/\/|[?;&]\w{1,40}=)[^ \t\r\n"]){1,1000})@/dgi
@@ -41,8 +41,10 @@ const bearerTokens = /\bBearer (?=[\w.~+/-]{0,200}\d)([\w.~+/=-]{6,})/dg
 const webTokens = /(?<![\w-])(eyJ[\w-]+\.eyJ[\w-]+\.[\w-]+)/dg
 /** Short flags, which mean a password only to these programs. */
 const programPasswords =
-  /\b(?:(?:curl|etcdctl|metastore)\b.{0,300}? (?:-u|--user)[ =]["']?[^\s:"]{1,200}:|(?:mysql(?:dump|admin)?|mariadb)(?= ).{0,300}? -p|redis-cli\b.{0,300}? -a |sshpass -p ?)('[^'\r\n]{1,200}'|(?<![:p])"[^"\r\n]{1,200}"|[^ \t\r\n"']+)/dg
-const redisPasswords = /^[ \t]*(?:requirepass|masterauth)[ \t]+([^\s=:].*)/dgm
+  /\b(?:(?:curl|etcdctl|metastore)\b.{0,300}? (?:-u|--user)[ =]["']?[^\s:"]{1,200}:|(?:mysql(?:dump|admin)?|mariadb)(?= ).{0,300}? -p(?!\d+:\d)|redis-cli\b.{0,300}? -a |sshpass -p ?)('[^'\r\n]{1,200}'|(?<![:p])"[^"\r\n]{1,200}"|[^ \t\r\n"']+)/dg
+/** redis.conf and .properties can separate a name from its value with a space. */
+const spacedPasswords =
+  /^[ \t]*(?:requirepass|masterauth|[\w.-]{1,200}\.password)[ \t]+([^\s=:].*)/dgm
 const secretPatterns = [
   slashedPasswords,
   databasePasswords,
@@ -50,7 +52,7 @@ const secretPatterns = [
   bearerTokens,
   webTokens,
   programPasswords,
-  redisPasswords,
+  spacedPasswords,
   privateKeys,
   urlPasswords,
   urlTokens,
