@@ -6,6 +6,7 @@ import { DescribeTopicRequest } from '../../src/wire/index.js'
 import { backupFlags } from '../sim/recovered/site.js'
 import { TopicSite } from '../sim/recovered/topic-site.js'
 import { put } from '../sim/scenarios/requests.js'
+import { peerUrlOf } from '../sim/simulated-cluster.js'
 import { remedyIn } from './printed.js'
 import { recoverAndStart } from './recover-steps.js'
 import { findingsOf, remediesOf } from './simulated-operator.js'
@@ -19,6 +20,11 @@ async function removeAwaited({ cluster }: TopicSite, name: string) {
   const { awaited } = cluster.machine('a').port.services.statuses.own().recovery
   const id = awaited.find((each) => each.name === name).memberId
   await cluster.complete(cluster.store('a').cluster.removeMember({ id }))
+}
+
+function addAgain({ cluster }: TopicSite, name: string) {
+  const request = { peerUrls: [peerUrlOf(name)], isLearner: true }
+  return cluster.complete(cluster.store('a').cluster.addMember(request))
 }
 
 /** Only a is back, and it has missed the last record. */
@@ -98,6 +104,7 @@ test('removing the machines ends the wait, and one that returns is asked first',
   expect(await waitingOf(site)).toBe('orders/0-2: waiting for c')
   await removeAwaited(site, 'c')
   await site.expectRecords('one')
+  await addAgain(site, 'b')
   expect(await site.recover('b')).toMatchObject({
     action: 'choose',
     reason: expect.stringMatching(new RegExp(`only the local data has in orders/${partition}$`)),
@@ -130,7 +137,10 @@ test('a partition without any copy restarts empty only on request, and else take
   })
   for (const name of 'bc') await removeAwaited(site, name)
   await expect(site.read(onC)).rejects.toMatchObject({ code: 'partition-data-lost' })
-  await site.bringBack('c')
+  const { member } = await addAgain(site, 'c')
+  await site.join('c')
+  await site.cluster.converged(['a', 'c'])
+  await site.cluster.complete(site.cluster.store('a').cluster.promoteMember({ id: member.id }))
   await site.cluster.advance(3000)
   expect(await site.read(onC)).toEqual(['one'])
 })
