@@ -2,7 +2,13 @@
 
 import { parseJson } from '../../base/encoding/parse-json.js'
 import { markBytes } from '../../base/encoding/text-decoding.js'
-import { bracketSecrets, doubleQuoted, settingSecrets, xmlSecrets } from './secrets/fields.js'
+import {
+  bracketSecrets,
+  commentedSecrets,
+  doubleQuoted,
+  settingSecrets,
+  xmlSecrets,
+} from './secrets/fields.js'
 import { namesSecret } from './secrets/names.js'
 import { patternSecrets } from './secrets/patterns.js'
 import type { Span } from './secrets/span.js'
@@ -15,8 +21,12 @@ export const secretMask = '********'
 /** Each level of JSON within a JSON string is scanned again, so deeper ones are masked whole. */
 const maxStringDepth = 4
 const strings = new RegExp(doubleQuoted, 'g')
+/** These start with a bracket too: TOML's `[[servers]]`, or a template's `{{ name }}`. */
+const sectionOrTemplate = String.raw`\[\[?[\w."' :-]{1,200}\]\]?[ \t]*(?:#.*)?[\r\n]|\{[{%#]`
 /** Matches text, where `\s` includes the byte order mark, and byte strings. */
-const jsonStart = new RegExp(String.raw`^(?:${markBytes})?\s*(?:\{|\[\s*[^\sa-zA-Z])`)
+const jsonStart = new RegExp(
+  String.raw`^(?:${markBytes})?\s*(?!${sectionOrTemplate})(?:\{|\[\s*[^\sa-zA-Z])`,
+)
 
 /** Returns a value's secrets in order, with overlapping ones merged. */
 function findSecrets(key: string, value: string): Span[] {
@@ -62,6 +72,7 @@ function secretsInText(key: string, value: string, depth: number): Span[] {
   const text = isJson ? unescaped : value
   const found = [
     ...(isJson ? [] : settingSecrets(value)),
+    ...commentedSecrets(value),
     ...bracketSecrets(key, value),
     ...xmlSecrets(text),
     ...patternSecrets(text, isJson),

@@ -1,6 +1,7 @@
 // Finds secret fields by the structure of JSON, YAML, TOML, XML, .properties and .env text. These
 // scanners take linear time, accept damaged and embedded documents, and need no parser in the web UI.
 
+import { markBytes } from '../../../base/encoding/text-decoding.js'
 import { namesSecret } from './names.js'
 import type { Span } from './span.js'
 
@@ -90,8 +91,17 @@ export function* bracketSecrets(key: string, text: string): Generator<Span> {
   if (secret !== undefined) yield { start: secret.start, end, name: secret.name }
 }
 
-const settings =
-  /^(?:([ \t]*(?:- +)?)(?:export )?["']?([\w./-]{1,200})["']?[ \t]*[=:][ \t]*|\[\[?([\w."' -]{1,200})\]\]?[ \t]*$)/gm
+const lineStart = String.raw`^(?:\ufeff|${markBytes})?`
+/** Its parts can be quoted, as in TOML, and it can end with an index, as in Spring's properties. */
+const settingName = String.raw`(?:export )?["']?([\w./-](?:[\w./-]|["']\.["']?|(?<=\.)["']){0,199})["']?(?:\[\d{1,9}\])?[ \t]*[=:][ \t]*`
+const settings = new RegExp(
+  String.raw`${lineStart}(?:([ \t]*(?:- +)?)${settingName}|\[\[?([\w."' -]{1,200})\]\]?[ \t]*$)`,
+  'gm',
+)
+const commentedSettings = new RegExp(
+  String.raw`${lineStart}[ \t]*(?:[#;]+|//)[ \t]*(?:- +)?${settingName}(\S.*)`,
+  'gm',
+)
 /** Quotes, an array, or lines that end in a backslash, any of which can continue without indentation. */
 const settingValue = new RegExp(
   [
@@ -145,6 +155,14 @@ export function* settingSecrets(text: string): Generator<Span> {
     if (!namesSecret(name, text, start)) continue
     end = settingEnd(text, start, indent)
     if (end > start) yield { start, end, name }
+  }
+}
+
+/** Finds settings that are commented out, which often still hold a valid secret. */
+export function* commentedSecrets(text: string): Generator<Span> {
+  for (const { 0: line, 1: name = '', 2: value = '', index } of text.matchAll(commentedSettings)) {
+    const end = index + line.length
+    if (namesSecret(name, value)) yield { start: end - value.length, end, name: `#${name}` }
   }
 }
 
