@@ -39,6 +39,11 @@ export const includeRecordsFlag = flag(
   'With =false, leave out the topic records, which go to <file>.records',
 )
 
+export const keepAccessFlag = flag(
+  '--keep-access [boolean]',
+  "Keep the newest readable users, roles, passwords and authentication state; with =false, take the source's (default: true)",
+)
+
 export const backupKeyFlag = flag(
   '--backup-key-file <path>',
   'age identity file for an encrypted backup, or "none" for an unencrypted one (default: the member\'s setting, or $METASTORE_BACKUP_KEY_FILE)',

@@ -7,6 +7,7 @@ import {
   connectionFlags,
   dryRunFlag,
   includeRecordsFlag,
+  keepAccessFlag,
   type Parsed,
   resultJsonFlag,
 } from './command-definition.js'
@@ -28,11 +29,6 @@ const yesFlag = flag('-y, --yes', 'Do not ask; required if standard input is not
 const memberFlags = serverFlags
   .filter((each) => each.name() !== backupKeyFlag.name())
   .map(({ flags }) => new Option(flags).hideHelp())
-
-const keepAccessFlag = flag(
-  '--keep-access [boolean]',
-  "Keep the newest readable users, roles, passwords and authentication state; with =false, take the source's (default: true)",
-)
 
 const recover = {
   name: 'recover',

@@ -18,6 +18,7 @@ test.each<[string, string, string[], object]>([
   ['snapshot --bump-revision 0 restore f', 'snapshot restore', ['f'], { 'bump-revision': '0' }],
   ['snapshot restore f -name=a --debug', 'snapshot restore', ['f'], { name: 'a', debug: 'true' }],
   ['snapshot restore -data-dir d f', 'snapshot restore', ['f'], { 'data-dir': 'd' }],
+  ['snapshot restore --keep-access f', 'snapshot restore', ['f'], { 'keep-access': 'true' }],
   ['--endpoints e --user=get get k', 'get', ['k'], { endpoints: ['e'], user: 'get' }],
   ['--endpoints a get k --endpoints b,c', 'get', ['k'], { endpoints: ['a', 'b,c'] }],
   ['snapshot --endpoints a save f', 'snapshot save', ['f'], { endpoints: ['a'] }],
