@@ -10,6 +10,7 @@ import {
   unforkedId,
 } from '../../../archive/format/index.js'
 import { replayPlan } from '../../../archive/replay/index.js'
+import { listLatestSnapshots } from '../../../archive/snapshots/index.js'
 import {
   isAccessFailure,
   openObject,
@@ -18,6 +19,8 @@ import {
   type Target,
 } from '../../../archive/target/index.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import { isAt } from '../../../base/network/peer-address.js'
+import { advertisedPeerUrls } from '../../../member/configuration/index.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { decodeAccess, type KeyValueState, withRemovedNames } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
@@ -41,7 +44,11 @@ import { countSeedLosses } from './plan-losses.js'
 import { isReturn, returnLosses, showsTopics } from './record-losses.js'
 import { fitsInMemory, withScratch } from './scratch.js'
 
+type Addressed = { readonly id?: bigint; readonly peerUrls: readonly string[] }
+
 type Findings = {
+  /** The members of the source and of this cluster. A snapshot with none of them is another cluster's. */
+  readonly kin: readonly Addressed[]
   readonly others: AccessState[]
   readonly unread: string[]
   readonly blocked: string[]
@@ -78,10 +85,11 @@ export class SourceReview {
     const read = async (snapshot: EtcdSnapshot) => {
       const { auth, revision } = snapshot
       const { members } = await snapshot.cluster().catch(nameFile(file.path))
-      return { label: 'the source', auth, revision, contents: snapshotContents(snapshot, members) }
+      const contents = snapshotContents(snapshot, members)
+      return { source: { label: 'the source', auth, revision, contents }, members }
     }
-    const source = await withSnapshot(file.path, read, file.files)
-    const found: Findings = { others: [], unread: [], blocked: [] }
+    const { source, members } = await withSnapshot(file.path, read, file.files)
+    const found: Findings = { kin: this.#kin(members), others: [], unread: [], blocked: [] }
     if (this.#run.configured) await this.#addArchive(found, this.#run.configured, 'the backup')
     await this.#addBeside(found, file)
     return { ...found, source, blocked: [], isAtEnd: false }
@@ -123,11 +131,22 @@ export class SourceReview {
     return replayed?.contents ?? contentsOf(backup.history)
   }
 
+  #kin(members: readonly Addressed[]): Addressed[] {
+    const { configuration } = this.#run
+    const own = { peerUrls: advertisedPeerUrls(configuration) }
+    return [...members, own, ...configuration.initialCluster]
+  }
+
   async #look(facts: RecoveryFacts, plan: SeedPlan): Promise<AccessFacts> {
     const { configured, source: named } = this.#run
     const { backup } = facts
     const local = localState(facts)
-    const found: Findings = { others: earlierRunStates(facts), unread: [], blocked: [] }
+    const kin = this.#kin([
+      ...(facts.named?.members ?? []),
+      ...(facts.local.kind === 'data' ? facts.local.members : []),
+      ...(backup?.kind === 'data' ? backup.members : []),
+    ])
+    const found: Findings = { kin, others: earlierRunStates(facts), unread: [], blocked: [] }
     const isLocal = plan.source === 'local'
     if (local && !isLocal) found.others.push(local)
     const end = backup?.kind === 'data' ? backup.history : undefined
@@ -216,21 +235,31 @@ export class SourceReview {
     })
   }
 
+  /** Adds the newest snapshot of this cluster. Several clusters can share a target. */
   async #addSnapshot(found: Findings, target: Target, { snapshots }: Catalogue): Promise<void> {
-    const name = snapshots.at(-1)?.name
-    if (name === undefined) return
-    const { signal } = this.#run.environment
-    const label = `the snapshot ${target.locate(name)}`
-    await this.#attempt(found, label, async () => {
-      const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
-      const { auth, revision } = snapshot
-      // It has no history, so only its revision shows that a later restore has replaced it.
-      if (found.others.some((each) => each.revision > revision)) return
-      if (!this.#read.has(label)) await snapshot.checkChecksum()
-      this.#read.set(label, { label, auth, revision })
-      const contents = snapshotContents(snapshot, (await snapshot.cluster()).members)
-      found.others.push({ label, auth, revision, contents })
-    })
+    const { signal = new AbortController().signal } = this.#run.environment
+    /** Resolves with true if the search goes on. */
+    const skipsOrAdds = (name: string) => {
+      const label = `the snapshot ${target.locate(name)}`
+      return this.#attempt(found, label, async () => {
+        const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+        const { auth, revision } = snapshot
+        const { members } = await snapshot.cluster()
+        const isKin = ({ id, peerUrls }: Addressed) =>
+          members.some((each) => each.id === id || isAt(each, peerUrls))
+        if (members.length > 0 && !found.kin.some(isKin)) return true
+        // It has no history, so only its revision shows that a later restore has replaced it.
+        if (found.others.some((each) => each.revision > revision)) return false
+        if (!this.#read.has(label)) await snapshot.checkChecksum()
+        this.#read.set(label, { label, auth, revision })
+        found.others.push({ label, auth, revision, contents: snapshotContents(snapshot, members) })
+        return false
+      })
+    }
+    const [newest, ...older] = snapshots.map(({ name }) => name).reverse()
+    if (newest === undefined || !(await skipsOrAdds(newest))) return
+    const latest = await listLatestSnapshots(target, signal)
+    for (const name of older) if (latest.includes(name) && !(await skipsOrAdds(name))) return
   }
 
   async #replay(target: Target, catalogue: Catalogue, plan: Plan): Promise<AccessState> {
@@ -294,7 +323,7 @@ export class SourceReview {
 
   /** What only the counts need may be unreadable without hiding the users. */
   #optional<T>(read: () => Promise<T>): Promise<T | undefined> {
-    return this.#attempt({ others: [], unread: [], blocked: [] }, '', read)
+    return this.#attempt({ kin: [], others: [], unread: [], blocked: [] }, '', read)
   }
 }
 

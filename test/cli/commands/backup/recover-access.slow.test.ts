@@ -117,3 +117,36 @@ test('snapshot restore keeps the newer access beside its file, or stops a cluste
     expect((await users(member.endpoint)).includes('former'), name).toBe(name === 'taken')
   }
 })
+
+test("a restore takes no users from another cluster's snapshot on a shared target", async () => {
+  await using folder = await temporaryFolder('shared')
+  const at = (name: string) => join(folder.path, name)
+  await mkdir(at('backups'))
+  const [old, newer, foreign] = [1, 2, 3].map((day) =>
+    at(`backups/${snapshotName(Date.UTC(2026, 0, day))}`),
+  )
+  const save = async (port: number, steps: readonly (readonly string[])[]) => {
+    const flags = [`--initial-advertise-peer-urls=http://127.0.0.1:${port}`]
+    await using member = await startMember({ engine: 'level', dataDirectory: at(`${port}`), flags })
+    for (const [change, name, file] of steps) {
+      const body = JSON.stringify({ name, options: { no_password: true } })
+      const url = `http://${member.endpoint}/v3/auth/user/${change}`
+      await (await fetch(url, { method: 'POST', body })).text()
+      if (file) await runLine(`snapshot save ${file}`, { ETCDCTL_ENDPOINTS: member.endpoint })
+    }
+  }
+  await save(await freePort(), [
+    ['add', 'former', old],
+    ['delete', 'former', newer],
+  ])
+  await save(await freePort(), [
+    ['add', 'a'],
+    ['add', 'b'],
+    ['add', 'c', foreign],
+  ])
+  const peerFlag = `--initial-advertise-peer-urls=http://127.0.0.1:${await freePort()}`
+  const run = (line: string) => runLine(`${line} --data-dir ${at('restored')} ${peerFlag}`, {})
+  const { out } = await run(`recover --from ${old} --dry-run --json`)
+  expect(JSON.parse(out).access.comparedWith).toBe(`the snapshot ${newer}`)
+  expect((await run(`snapshot restore ${old}`)).err).toContain(`of the snapshot ${newer};`)
+})
