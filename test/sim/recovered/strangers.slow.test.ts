@@ -25,16 +25,23 @@ async function recoverAlone(
   return (await cluster.complete(running)).plan
 }
 
-test("a rehearsal with production's backup URL joins production only when told to", async () => {
+test("a rehearsal with production's backup URL joins production only after member add", async () => {
   const { cluster } = await Site.start(backupFlags)
   const plan = await recoverAlone(cluster, 'trial')
   expect(plan).toMatchObject({
-    action: 'choose',
-    next: [expect.stringMatching(/^to rehearse/), expect.stringMatching(/--from cluster$/)],
+    action: 'reject',
+    next: [
+      expect.stringMatching(/^to rehearse/),
+      expect.stringMatching(/member add trial --peer-urls=http:\/\/trial:2380$/),
+      'then run this command again',
+    ],
   })
   expect(await recoverAlone(cluster, 'trial', { from: 'cluster' })).toMatchObject({
-    action: 'join',
+    action: 'reject',
   })
+  await cluster.advance(settleMs)
+  await cluster.complete(cluster.store('a').cluster.addMember({ peerUrls: ['http://trial:2380'] }))
+  expect(await recoverAlone(cluster, 'trial')).toMatchObject({ action: 'join' })
   cluster.machine('trial').start(aloneFlags('trial'))
   await cluster.converged(['a', 'b', 'c', 'trial'])
 })
@@ -55,7 +62,7 @@ test("a rehearsal that names production's backup as its own is rejected, even wi
   expect(await recoverAlone(cluster, 'trial', {}, ...flags)).toMatchObject({ action: 'seed' })
 })
 
-test('a machine joins unasked if either side names the other', async () => {
+test('a machine joins unasked only if the cluster waits for its name or address', async () => {
   const site = await Site.start(backupFlags)
   const { cluster } = site
   site.killAll()
@@ -68,7 +75,7 @@ test('a machine joins unasked if either side names the other', async () => {
     await recoverAlone(cluster, 'x', {}, '--name=c', '--initial-cluster=c=http://x:2380'),
     await recoverAlone(cluster, 'y', {}, ...clusterFlags('y', ['a', 'y'])),
   ]
-  expect(plans.map(({ action }) => action)).toEqual(['join', 'join', 'join'])
+  expect(plans.map(({ action }) => action)).toEqual(['join', 'join', 'reject'])
 })
 
 test('recover asks for the timeline of a shared backup', async () => {
