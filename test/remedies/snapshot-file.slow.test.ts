@@ -11,7 +11,7 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
   await Promise.all(names.map((name) => cluster.start(name)))
   const file = cluster.path('backup.db')
   await waitFor('a write', async () => (await cluster.as('admin', 'put key saved')).includes('OK'))
-  await cluster.as('admin', `snapshot save ${file}`)
+  expect(await cluster.as('admin', `snapshot save ${file}`)).toContain('saved revision')
   await cluster.stop(...names)
   const page = readFileSync(new URL('../../docs/reference/recovery.md', import.meta.url), 'utf8')
   const [, restore] = /metastore (snapshot restore .*--config-file .*) &&/.exec(page)
@@ -22,7 +22,8 @@ test("the manual's commands restore a snapshot file as one cluster", async () =>
       .replaceAll('"', '')
       .replace('backup.db', file)
       .replace('$name', cluster.path(name))
-    expect(await runLine(line, {})).toMatchObject({ code: 0 })
+    const { code, err } = await runLine(line, {})
+    expect(code, err).toBe(0)
   }
   await Promise.all(names.map((name) => cluster.start(name, ...startFlags.split(' '))))
   await waitFor('the key', async () => (await cluster.as('admin', 'get key')).includes('saved'))
