@@ -64,6 +64,28 @@ test("a cluster changes its key beside another's snapshots, and each needs only 
   expect([hasKeyProblem('a'), keysOf('a')]).toEqual([true, [newId]])
 })
 
+test("a key file that goes back to the other cluster's key during a backup leaves no snapshot", async () => {
+  const { cluster, giveKeys, other, saveMore, keysOf, hasKeyProblem } = await sharedTarget(
+    ...scheduled,
+  )
+  other.kill()
+  const changeInNextBackup = (...keys: string[]) => {
+    cluster.bucket.onChangeRequest = (_machine, change, name) => {
+      if (change === 'put' && name.endsWith('.part')) giveKeys('a', ...keys)
+    }
+  }
+  changeInNextBackup(newKey, oldKey)
+  await saveMore('a', 4)
+  changeInNextBackup(newKey)
+  await saveMore('a', 2)
+  expect(cluster.logs('a', 'backup failed')).toEqual([])
+
+  changeInNextBackup(oldKey)
+  await cluster.until(() => hasKeyProblem('a'))
+  await cluster.advance(settleMs)
+  expect(keysOf('a')).toEqual([newId])
+})
+
 test('a restored cluster saves snapshots by default beside those of another key', async () => {
   const { cluster, giveKeys, other, saveMore } = await sharedTarget(...scheduled)
   giveKeys('z', newKey, oldKey)

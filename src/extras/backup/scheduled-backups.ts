@@ -8,6 +8,7 @@ import {
   type Backup,
   type BackupOwner,
   beginKeyChange,
+  checkKeys,
   finishKeyChange,
   listBackups,
   markSaved,
@@ -204,6 +205,7 @@ export class ScheduledBackups {
   ): Promise<BaseManifest | undefined> {
     const { store, dateMs } = this.#options
     const retention = this.#retention
+    const keyIds = await this.#keyIds()
     await this.#beginKeyChange(origin)
     await retention.beforeAttempt()
     await this.#options.readClocks?.()
@@ -216,13 +218,18 @@ export class ScheduledBackups {
     const onBaseState = (captured: BaseState) => {
       state = captured
     }
-    const saved = await this.#save(name, signal, origin && onBaseState).catch(
-      async (error: unknown) => {
-        await this.#cancelLateRecords()
-        await retention.afterFailure()
-        throw error
-      },
-    )
+    const save = async () => {
+      const uploaded = await this.#save(name, signal, origin && onBaseState)
+      // The upload reads the key file again, and the target also admits another cluster's key.
+      if ((await this.#keyIds()) !== keyIds) await checkKeys(this.#options)
+      await markSaved(this.#options, name)
+      return uploaded
+    }
+    const saved = await save().catch(async (error: unknown) => {
+      await this.#cancelLateRecords()
+      await retention.afterFailure()
+      throw error
+    })
     const base =
       origin &&
       state &&
@@ -285,6 +292,10 @@ export class ScheduledBackups {
         }, reject)
         .finally(() => timer.cancel())
     })
+  }
+
+  async #keyIds(): Promise<string | undefined> {
+    return (await this.#options.target.encryption?.keyIds())?.join()
   }
 
   async #beginKeyChange(origin: Origin | undefined): Promise<void> {
@@ -369,7 +380,7 @@ export class ScheduledBackups {
       },
     }
     const options: SnapshotOptions = { signal, onBaseState }
-    const saved = await withStallLimit(store.snapshot(options), clock, (responses, stalled) =>
+    return withStallLimit(store.snapshot(options), clock, (responses, stalled) =>
       uploadBackup(
         target,
         name,
@@ -377,8 +388,6 @@ export class ScheduledBackups {
         { signal: AbortSignal.any([signal, stalled]) },
       ),
     ).finally(() => request.removeEventListener('abort', stop))
-    await markSaved(this.#options, name)
-    return saved
   }
 
   async #writeManifest(
