@@ -2,6 +2,7 @@ import type { Clock } from '../../base/time/clock.js'
 import {
   type Catalogue,
   type CurrentRecord,
+  readCatalogue,
   readCurrent,
   readOffers,
   unforkedId,
@@ -16,6 +17,19 @@ const disputeMs = 60_000
 const maxPauseMs = 15_000
 /** How long a recovery that has contested the record may take to leave its offer. */
 const contestMs = 10 * 60_000
+
+/** For a writer that stops before its keeper has settled. It takes the record if it may, but disputes nothing. */
+export async function takeCurrent(
+  target: Target,
+  timeline: string,
+  signal: AbortSignal,
+): Promise<void> {
+  if ((await readCurrent(target, signal))?.timeline === timeline) return
+  const catalogue = await readCatalogue(target, signal)
+  const own = restorableTimeline(catalogue, timeline)
+  const record = own && nextRecord(catalogue, own, [])
+  if (record?.timeline === timeline) await writeCurrent(target, record, signal)
+}
 
 /** Keeps the record of the current timeline for one timeline's writer, in one archive. */
 export class CurrentKeeper {

@@ -289,6 +289,7 @@ export class Backups {
       beginListing: () =>
         this.#memory.beginListing(store.appliedLog?.last.index ?? 0, this.#closing.signal),
       onBase: (base) => void this.#memory.noteBase(base),
+      isUnsettled: () => this.monitor?.isUnsettled === true,
       onGap: this.#onGap,
       onFailure: (error) => this.#key.onFailure(error),
       compress: tuning?.archive?.compress ?? compressInThreadPool,

@@ -168,3 +168,33 @@ test.each(['automatic', 'file'])(
     }
   },
 )
+
+/** Stops the member when its new timeline has a base, but has not changed the record. */
+async function stopUnsettled(cluster: SimulatedCluster, flags: string[]) {
+  const count = cluster.logs('a', 'saved backup').length
+  cluster.bucket.rejects = (_change, name) => name === currentKey
+  await cluster.start('a', flags)
+  await put(cluster, 'a', 'key', 'new')
+  await cluster.until(() => cluster.logs('a', 'saved backup').length > count)
+  await cluster.advance(1000)
+  cluster.bucket.rejects = () => false
+  await cluster.stop('a')
+  cluster.wipeDisk('a')
+}
+
+test('a restored cluster that stops before its timeline is current is restored again', async () => {
+  const cluster = await start()
+  lose(cluster)
+  await stopUnsettled(cluster, ['--restore-if-empty'])
+  await cluster.start('a', ['--restore-if-empty'])
+  const { kvs } = await cluster.complete(cluster.store('a').range({ key: Buffer.from('key') }))
+  expect(String(kvs[0].value)).toBe('new')
+})
+
+test('a cluster that started empty does not become current as it stops', async () => {
+  const cluster = await start()
+  const record = cluster.bucket.objects.get(currentKey)
+  lose(cluster)
+  await stopUnsettled(cluster, [])
+  expect(cluster.bucket.objects.get(currentKey)).toEqual(record)
+})

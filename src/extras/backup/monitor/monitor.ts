@@ -77,7 +77,7 @@ export class BackupMonitor {
   #failures = 0
   #rehearsing: Promise<void> | undefined
   /** Whether the record has changed, or the writer is new, and the archive has not been read since. */
-  #isUnsettled = false
+  #isUnsettled = true
   #isKeeperFailing = false
 
   constructor(options: MonitorOptions) {
@@ -90,6 +90,12 @@ export class BackupMonitor {
       options.data.confirmSeed !== undefined ||
       revision <= Math.max(1, peers.directory.standing.restoredRevision)
     this.#view = { members: options.log.membership.members, peak: { bytes: 0, index: 0 } }
+  }
+
+  /** Whether the writer's timeline may still have to become the current one. */
+  get isUnsettled(): boolean {
+    const { timeline, gaps } = this.#standing()
+    return this.#isUnsettled || this.#keeping?.tenure !== tenureOf(timeline, gaps)
   }
 
   restoreProblems(): Problem[] {
@@ -232,7 +238,7 @@ export class BackupMonitor {
 
   #keeperOf(timeline: string, gaps: number): CurrentKeeper {
     const { data, target, recoveries, signal } = this.#options
-    const tenure = `${timeline} ${gaps}`
+    const tenure = tenureOf(timeline, gaps)
     if (this.#keeping?.tenure !== tenure) {
       const confirm = () => recoveries.checkBackup(signal)
       const keeper = new CurrentKeeper(target, timeline, data.environment.clock, confirm)
@@ -299,4 +305,8 @@ export class BackupMonitor {
     if (spaceProblem(this.#view, this.#subject())) return retries.maxMs
     return this.#view.rival ? pauses.rivalMs : pauses.healthyMs
   }
+}
+
+function tenureOf(timeline: string | undefined, gaps: number): string {
+  return `${timeline} ${gaps}`
 }
