@@ -6,7 +6,7 @@ import {
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import { waitsOf } from '../../domain/problems/availability.js'
-import { toProblem } from '../../domain/problems/kinds.js'
+import { problem, toProblem } from '../../domain/problems/kinds.js'
 import { getClusterStatusMethod } from '../../wire/generated/admin-service.js'
 import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import { statusMethod } from '../../wire/generated/maintenance-service.js'
@@ -225,10 +225,20 @@ class StatusQuery {
     return withDeadline(
       { clock: this.#clock, timeoutMs: this.#timeoutMs, timeoutError },
       async (signal) => {
+        let lastError: unknown
+        const onRetry = (error: unknown): void => {
+          lastError = error
+        }
         try {
-          return await connection.call(method, {}, { signal, repeatable: true, needsLeader: false })
+          const options = { signal, repeatable: true, needsLeader: false, onRetry }
+          return await connection.call(method, {}, options)
         } catch (error) {
           if (!signal.aborted || hasCode(error, 'unreachable', 'tls-failed')) throw error
+          // The request itself needs no leader, so it was the login that was rejected.
+          if (hasCode(lastError, 'no-leader')) {
+            const message = `${endpoint} responds, but has no leader, which a password login needs`
+            throw new MetastoreError('no-leader', message)
+          }
           const message = `no response from ${endpoint} within ${this.#timeoutMs} ms`
           throw new MetastoreError('unreachable', message)
         }
@@ -247,12 +257,16 @@ function detailsOf(subject: Found, all: readonly Found[]): MemberStatus | undefi
   return details && MemberStatus.create({ ...details, version })
 }
 
-/** Has the code of the first endpoint's error, and the messages of all. */
+/** Has the messages of all endpoints' errors and, unless the quorum is missing, the code of the first. */
 function noMemberList(errors: readonly unknown[]): unknown {
   const [first = new MetastoreError('unreachable')] = errors
   if (!(first instanceof MetastoreError)) return first
   const reasons = new Set(errors.map(messageOf))
   if (errors.every((each) => hasCode(each, 'unreachable'))) reasons.add(allDownAdvice)
+  else if (errors.every((each) => hasCode(each, 'unreachable', 'no-leader'))) {
+    const { title, id, detail, remedy } = problem('no-quorum', [...reasons].join('\n'))
+    return new MetastoreError('no-leader', `${title} (${id}): ${detail}\n${remedy}`)
+  }
   if (reasons.size < 2) return first
   return new MetastoreError(first.code, [...reasons].join('\n'), { cause: first })
 }

@@ -312,8 +312,8 @@ export class RemoteStore implements StoreCalls, Rpc {
         if (!this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
         if (this.#channel.shouldGiveUp(error, startMs)) throw error
         unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
+        onRetry?.(error)
       }
-      onRetry?.()
       await pause(this.#clock, this.#channel.retryDelayMs(failures), signal)
     }
   }

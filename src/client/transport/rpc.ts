@@ -22,7 +22,7 @@ export interface RpcOptions {
   /** How long the server is expected to hold the request. Extends the client's timeout. */
   readonly waitMs?: number
   /** Called after each failed attempt that the connection will repeat. */
-  readonly onRetry?: () => void
+  readonly onRetry?: (error: unknown) => void
 }
 
 /** Calls any gRPC method, over the network or in process. */

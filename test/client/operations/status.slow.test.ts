@@ -19,6 +19,23 @@ test('finds all members from one endpoint, and still reports without a quorum', 
   ])
 })
 
+test('a password login tells a missing quorum from members that are all down', async () => {
+  const login = { user: 'root', password: 'secret' }
+  const auth = { users: { root: { password: login.password } } }
+  await using cluster = await MetastoreCluster.create(3, { auth })
+  const { endpoints } = cluster
+  const { replicatedStore } = cluster.member('c')
+  await cluster.kill('a', 'b')
+  await waitFor('no leader', () => !replicatedStore.getRaftStatus().leader)
+  await using client = connect(endpoints, login)
+  await expect(client.status()).rejects.toMatchObject({
+    code: 'no-leader',
+    message: expect.stringMatching(/^No quorum \(no-quorum\).* has no leader.*a majority/s),
+  })
+  await cluster.kill('c')
+  await expect(client.status({ timeoutMs: 500 })).rejects.toThrow('no member responds')
+})
+
 test('reports a learner although it refuses logins and the member list', async () => {
   const login = { user: 'root', password: 'secret' }
   const auth = { users: { root: { password: login.password } } }
