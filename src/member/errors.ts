@@ -101,7 +101,7 @@ export function removedError(
   const steps =
     flags.dataDirectory === undefined
       ? `1. Run: ${addCommand(flags)}\n2. Start it with --initial-cluster-state=existing`
-      : `Unless a recovery waits for it, have root add it first: ${addCommand(flags)}\n${advise('recover-and-start', { command: recoverCommand(flags) })}`
+      : advise('add-and-recover', { add: addCommand(flags), command: recoverCommand(flags) })
   const message = `${errorCatalogue['member-removed'].message}: member ${toHexId(memberId)} was removed from the cluster, and its ID cannot be reused; to rejoin:\n${steps}`
   return new MetastoreError(code, message)
 }

@@ -1,7 +1,7 @@
 // Runs the manual's procedures, as written, on a cluster from `init`.
 
 import { execFile } from 'node:child_process'
-import { cpSync, statSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { toHexId } from '../../src/base/ids.js'
@@ -65,6 +65,21 @@ test('a member moves to another address with its data', async () => {
   await shell.run(move.replace(host, `${host}:${cluster.port}`))
   await expect.poll(() => cluster.as('admin', 'status --check'), patience).toContain('no problems')
   expect(await shell.run('etcdctl member list')).toContain(`${ID}, started, c, https://${host}:`)
+}, 180_000)
+
+test('a removed and forgotten member is added again', async () => {
+  const cluster = await createCluster(['a', 'b', 'c'])
+  await Promise.all(['a', 'b', 'c'].map((name) => cluster.start(name)))
+  await cluster.stop('c')
+  const shell = shellIn(cluster.path('.'), '. admin/env')
+  await expect.poll(() => cluster.as('admin', 'put k 1'), patience).toBe('OK\n')
+  await shell.run('metastore member remove c\nmetastore cert forget c\nmv c c.old')
+  const host = cluster.host('c')
+  const values = { d: 'c', '127.0.0.14': host, 2380: cluster.port + 1 }
+  const [add] = blocksOf('cluster.md', 'Add a member', values)
+  await shell.run(add.replace(host, `${host}:${cluster.port}`))
+  await expect.poll(() => cluster.as('admin', 'status --check'), patience).toContain('no problems')
+  expect(readFileSync(cluster.path('admin/env'), 'utf8')).toContain(`//${host}:`)
 }, 180_000)
 
 test('set-aside keys and records are read beside the running cluster', async () => {

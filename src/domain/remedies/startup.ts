@@ -66,6 +66,15 @@ export const startupRemedies = {
     commands: ({ command }) => [command],
     text: ([recover]) => [`1. Run: ${recover}`, '2. Start the member.'].join('\n'),
   }),
+  'add-and-recover': destructive<'add' | 'command'>({
+    commands: ({ add, command }) => [add, command],
+    text: ([add, recover]) =>
+      [
+        `1. Unless a recovery waits for this member, have root run: ${add}`,
+        `2. Run: ${recover}`,
+        '3. Start the member.',
+      ].join('\n'),
+  }),
   'join-during-recovery': destructive<'command'>({
     commands: ({ command }) => [command],
     text: ([recover]) =>
