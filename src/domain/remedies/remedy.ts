@@ -1,7 +1,7 @@
 export type Values<Name extends string> = Readonly<Record<Name, string>>
 
-/** The destructured commands of a remedy. None has more than three. */
-type Commands = readonly [string, string, string]
+/** The destructured commands of a remedy. None has more than four. */
+type Commands = readonly [string, string, string, string]
 
 /**
  * Both functions only interpolate, and each value fits on one line: tests call them with

@@ -9,9 +9,10 @@ export const startupRemedies = {
       'ETCD_PEER_PORT_FIREWALLED=true',
       '--peer-port-firewalled',
       '--peer-trusted-ca-file',
+      'etcdctl member update ID --peer-urls=URL',
     ],
-    text: ([variable, flag, authorities]) =>
-      `If only members can reach the peer ports or use their addresses, start each member with \`${variable}\` or \`${flag}\`. Otherwise, use https peer URLs with \`${authorities}\`.`,
+    text: ([variable, flag, authorities, update]) =>
+      `If only members can reach the peer ports or use their addresses, start each member with \`${variable}\` or \`${flag}\`. Otherwise, use https peer URLs with \`${authorities}\`. An existing cluster must also record each new URL with \`${update}\`: to keep its quorum, follow "Switch to peer certificates" in docs/operations/tls-and-auth.md.`,
   }),
   'move-directories-away': destructive<'paths' | 'next'>({
     text: (_, { paths, next }) => `move ${paths} away, and ${next}`,

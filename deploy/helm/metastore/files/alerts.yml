@@ -488,7 +488,7 @@ groups:
           problem: peer-port-exposed
         annotations:
           summary: A peer port bypasses authentication{{ range $i, $s := printf "metastore_problem{problem='peer-port-exposed',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
-          description: If only members can reach the peer ports or use their addresses, start each member with `ETCD_PEER_PORT_FIREWALLED=true` or `--peer-port-firewalled`. Otherwise, use https peer URLs with `--peer-trusted-ca-file`. Until then, the member cannot restart.
+          description: 'If only members can reach the peer ports or use their addresses, start each member with `ETCD_PEER_PORT_FIREWALLED=true` or `--peer-port-firewalled`. Otherwise, use https peer URLs with `--peer-trusted-ca-file`. An existing cluster must also record each new URL with `etcdctl member update ID --peer-urls=URL`: to keep its quorum, follow "Switch to peer certificates" in docs/operations/tls-and-auth.md. Until then, the member cannot restart.'
       - alert: MetastoreDiskFull
         expr: max by (job, namespace) (metastore_problem{problem="disk-full"} == 1)
         for: 1m
