@@ -45,7 +45,7 @@ export async function findNewerAccess(
   if (!changes.widens) return undefined
   throw stop(
     `this file would widen access, compared with ${access.comparedWith}: ${lines.join('; ')}`,
-    'to keep the newest access, run metastore recover --from FILE on one machine, and metastore recover --from cluster on the others',
+    'to keep the newest access, run `metastore recover --from FILE` on one machine, and `metastore recover --from cluster` on the others',
     `${takeSource} on every member`,
   )
 }
