@@ -52,7 +52,12 @@ test.for(['recover', '--force-new-cluster'])(
 
     // The flag does not record where the histories parted, so these members may have more.
     const flags = command === 'recover' ? [] : ['--from=cluster']
-    for (const name of lost) await incident.recover(name, ...flags)
+    for (const name of lost) {
+      // The flag removes them, so no recovery waits for them.
+      const url = `https://${operator.folders.host(name)}:${operator.folders.port + 1}`
+      if (command !== 'recover') await operator.untilPasses(`member add ${name} --peer-urls=${url}`)
+      await incident.recover(name, ...flags)
+    }
     // Nor does it take over the backup, so this follows the remedy of `backup-not-current`.
     if (command !== 'recover') rmSync(`${operator.folders.backupUrl}/continuous/current`)
     await incident.expectRecovered()

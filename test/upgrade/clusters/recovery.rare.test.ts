@@ -7,6 +7,7 @@ import {
   incidentTimeoutMs as timeout,
 } from '../../cluster/recover/incident.js'
 import { releasedBuild } from './mixed-cluster.js'
+import { releasedBackup } from './tested-releases.js'
 
 const old = (await releasedBuild('2896b61')).entryPoint
 
@@ -19,7 +20,7 @@ async function crash(incident: Incident): Promise<string[]> {
 }
 
 test('finishes a recovery that 0.8.0 prepared from local data', { timeout }, async () => {
-  const incident = await Incident.start({ isEncrypted: false }, old)
+  const incident = await Incident.start(releasedBackup, old)
   for (const name of await crash(incident)) await incident.prepare(name)
 
   await Promise.all(names.map((name) => incident.operator.startMember(name)))
@@ -29,7 +30,7 @@ test('finishes a recovery that 0.8.0 prepared from local data', { timeout }, asy
 test('finishes a recovery that 0.8.0 prepared with --to, once that is repeated', {
   timeout,
 }, async () => {
-  const incident = await Incident.start({ isEncrypted: false }, old)
+  const incident = await Incident.start(releasedBackup, old)
   const chosen = await incident.stopAfterMistake()
   await incident.prepare('a', '--to', chosen)
   for (const name of ['b', 'c']) await incident.prepare(name)

@@ -16,3 +16,6 @@ export function canShareCluster({ version }: Release): boolean {
 
 export const oldestPeerRelease = releases.find(canShareCluster) as Release
 export const latestTooOld = releases.findLast((each) => !canShareCluster(each)) as Release
+
+/** The backup that 0.10.0's `init` set up by default. */
+export const releasedBackup = { isEncrypted: false, settings: 'backup-continuous: true\n' }
