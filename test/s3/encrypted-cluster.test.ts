@@ -6,7 +6,6 @@ import { expect, test } from 'vitest'
 import { prefix } from '../cluster/bystanders/bystanders.js'
 import { names, patience } from '../cluster/bystanders/operator.js'
 import { Incident, incidentTimeoutMs as timeout } from '../cluster/recover/incident.js'
-import { read } from '../docs/pages.js'
 import { block } from '../guest/manual.js'
 import { download } from './download.js'
 import { newS3Url } from './s3-url.js'
@@ -99,8 +98,6 @@ test('an existing cluster turns encryption on, one member at a time', { timeout 
     await incident.write(name)
   }
   changeUrl('admin/cluster.json')
-  const [, line] = /`(export METASTORE.*)`/.exec(read('docs/operations/encrypted-backups.md'))
-  appendFileSync(path('admin/env'), line)
   folders.backupUrl = url
 
   await incident.expectRecovered()
