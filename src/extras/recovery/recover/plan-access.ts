@@ -2,7 +2,7 @@
 
 import { type History, isReplaced, newUrlOf } from '../../../archive/format/index.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
-import { hasWritesOf, isGivenUp } from '../ancestry/compare.js'
+import { hasWritesOf, isGivenUp, sharesAncestor } from '../ancestry/compare.js'
 import { isRelated, mayOverlap } from '../ancestry/infer.js'
 import { compareAccess, describeChanges, listNames } from './access-changes.js'
 import { copiesOf } from './copies.js'
@@ -73,7 +73,9 @@ export function chooseAccess(found: AccessFacts, keepsAccess: boolean): AccessCh
   const skipsBlank = keepsAccess && source?.auth.isEnabled
   const newest = newestOf(
     source,
-    others.filter((each) => !(skipsBlank && isBlank(each, source))),
+    others
+      .filter((each) => !(skipsBlank && isBlank(each, source)))
+      .filter((each) => each.auth.isEnabled || !isEarlierCluster(each, source)),
   )
   const unknown = unread.map((each) => `not compared: ${each}`)
   const access = { comparedWith: newest?.label, unread }
@@ -133,6 +135,14 @@ function isBlank(state: AccessState, source: AccessState | undefined): boolean {
   return state.auth.users.length === 0 && !(source && hasLaterAuth(state, source))
 }
 
+/** Whether it is of another cluster, whose writes end before the source's. Their auth revisions do not compare. */
+function isEarlierCluster({ history }: AccessState, source: AccessState | undefined): boolean {
+  const own = source?.history
+  if (history === undefined || own === undefined) return false
+  const isKin = sharesAncestor(history, own) || descendsFrom(history, own)
+  return !isKin && history.end.timeMs < own.end.timeMs
+}
+
 /**
  * Every change that widens access raises the auth revision. A state that is wider than the source without a
  * higher one therefore does not descend from it, and may predate a removal.
@@ -141,7 +151,10 @@ function doubtAbout(newest: AccessState, source: AccessState): string | undefine
   const turnsOff = source.auth.isEnabled && !newest.auth.isEnabled
   const effect = turnsOff ? 'turn authentication off' : 'widen access'
   const keeping = `keeping the access of ${newest.label} would ${effect}`
-  if (!hasLaterAuth(newest, source) && compareAccess(source.auth, newest.auth).widens)
+  // A source that came back empty only gains a login from the cluster before it.
+  const isSuperseded = source.auth.users.length > 0 && isEarlierCluster(newest, source)
+  const mayBeOlder = isSuperseded || !hasLaterAuth(newest, source)
+  if (mayBeOlder && compareAccess(source.auth, newest.auth).widens)
     return `${keeping}, and it may be older than the source`
   return turnsOff && !isSameCluster(newest, source)
     ? `${keeping}, and it may be of another cluster`

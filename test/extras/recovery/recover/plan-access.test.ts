@@ -130,6 +130,25 @@ test('a cluster without keys still counts if it requires a login', () => {
   expect(keptAccess.isEnabled).toBe(true)
 })
 
+test('an earlier cluster gives an empty source its login, and nothing without one', () => {
+  const earlier = (isEnabled: boolean) => copy('x', 'earlier', 3, { isEnabled, revision: 20 })
+  const empty = copy('y', 'source', 9, off)
+  expect(plan(true, empty, earlier(true)).keptAccess.isEnabled).toBe(true)
+  for (const source of [empty, copy('y', 'source', 9)]) {
+    const { action, keptAccess } = plan(true, source, earlier(false))
+    expect([action, keptAccess]).toEqual(['seed', undefined])
+  }
+})
+
+test("an earlier cluster's password does not replace the source's, but a later cluster's does", () => {
+  const users = [user('ann', 'other', 'app')]
+  const other = (revision: number) => copy('x', 'other', revision, { users, revision: 20 })
+  const source = copy('y', 'source', 9)
+  expect(plan(true, source, other(3)).reason).toContain('may be older than the source')
+  expect(plan(false, source, other(3)).action).toBe('seed')
+  expect(plan(true, source, other(12)).keptAccess.users).toEqual(users)
+})
+
 test('a snapshot from before an earlier restore is not newer', () => {
   const restored = copy('x', 'source', 1_000_000_003, { revision: 2 })
   expect(plan(false, restored, snapshot('stale', 9)).access.comparedWith).toBeUndefined()
