@@ -123,6 +123,8 @@ export async function opensNoDoor({ site, ledger, groups, report }: Evidence): P
     const { newest, announced, isKept } =
       (era.recovery && expectations.get(seed)) || (reopened.has(site) ? {} : inherited)
     if (!newest) continue
+    // A cluster that came back empty admits everyone and has removed nobody, so any login narrows its access.
+    if (newest.users.length === 0 && access.isEnabled) continue
     const admitted = [
       ...access.users.filter((user) => !newest.users.includes(user)),
       ...(access.passwordMs < newest.passwordMs ? ["root's old password"] : []),
