@@ -134,6 +134,11 @@ export const regressions = [
     steps: '1 backup users: kill a, boot-copy a, mount-late 7',
   },
   {
+    fault: 'a cluster that came back empty gets the users of an earlier one that had no login',
+    seed: 78200572,
+    steps: '1 backup users: mount-late 2',
+  },
+  {
     fault: "the status passes before a seed's timeline is current",
     seed: 77000194,
     steps: '1 backup auto wal: kill a, recover a backup, lose-all',
