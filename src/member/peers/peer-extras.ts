@@ -31,6 +31,6 @@ export interface PeerExtras {
     store: ReplicatedStore,
     request: JoinRequest,
   ) => Promise<bigint | undefined>
-  /** @throws MetastoreError `permission-denied` if the request comes from a removed member's machine */
+  /** @throws MetastoreError `permission-denied` if the request may come from a removed member's machine */
   readonly requireNotRemoved: (store: ReplicatedStore, request: JoinRequest) => Promise<void>
 }

@@ -120,6 +120,27 @@ test('a removed machine cannot replace a member that is down', async () => {
   await site.expectVoters([...'abc'])
 })
 
+test('after a restore, a machine that was removed earlier cannot replace a member', async () => {
+  const site = await Site.start(backupFlags, [...'abcd'])
+  const { cluster } = site
+  await remove(site, cluster.idOf('d'))
+  await cluster.exited('d')
+  await cluster.advance(5000)
+  site.killAll()
+  site.names = [...'abc']
+  for (const name of 'abcd') cluster.wipeDisk(name)
+  await site.seed('a', 'backup')
+  await site.serve('a')
+  await site.join('b', 'c')
+  await site.expectVoters()
+  cluster.kill('b')
+  await cluster.advance(5000)
+  cluster.launch('d', ['--replace=b'])
+  expect((await cluster.exited('d')).message).toMatch(/from a removed one.*member add d/s)
+  // The member itself may still come back at a new address.
+  expect((await askToJoin(site, 'b', 'x')).joiningId).not.toBe(0n)
+})
+
 test('a new machine adds itself only until the cluster has removed a member', async () => {
   const site = await Site.start()
   const { joiningId } = await askToJoin(site, 'x')

@@ -48,7 +48,14 @@ export async function requireNotRemoved(
   store: ReplicatedStore,
   request: JoinRequest,
 ): Promise<void> {
-  rejectDeparted(await readRoster(store), request)
+  const roster = await readRoster(store)
+  rejectDeparted(roster, request)
+  const isKnown = isAmong(roster.expected, request) || request.certificateName === request.replaces
+  if (isKnown || namesEveryRemoval(store, roster)) return
+  throw new MetastoreError(
+    'permission-denied',
+    "the cluster cannot tell this machine from a removed one, because it has no member's name or peer URL",
+  )
 }
 
 async function readRoster(store: ReplicatedStore): Promise<Roster> {
@@ -67,7 +74,12 @@ function rejectDeparted({ departed, expected }: Roster, request: JoinRequest): v
   throw new MetastoreError('permission-denied', message)
 }
 
-/** Then an unknown machine can only be a new one, as from `cert member`. Restored data may lack a removal. */
-function hasLostNobody({ recorded }: ReplicatedStore, { departed }: Roster): boolean {
-  return departed.length === 0 && !recorded.bootstrap?.restoredHash
+/** Then an unknown machine can only be a new one, as from `cert member`. */
+function hasLostNobody(store: ReplicatedStore, roster: Roster): boolean {
+  return roster.departed.length === 0 && namesEveryRemoval(store, roster)
+}
+
+/** A restore drops the records of removed members. Each recovery leaves a nameless one, as does a removal by 0.10.0. */
+function namesEveryRemoval({ recorded }: ReplicatedStore, { departed }: Roster): boolean {
+  return departed.every(({ name }) => name !== '') && !recorded.bootstrap?.restoredHash
 }
