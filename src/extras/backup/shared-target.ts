@@ -14,6 +14,7 @@ import { listBackups, listLatestSnapshots, listOwnedAlike } from '../../archive/
 import { openObject, type Target } from '../../archive/target/index.js'
 import { findOwnBases } from '../../archive/writer/index.js'
 import { hasCode } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
 import { isAt } from '../../base/network/peer-address.js'
 import { advertisedPeerUrls, type MemberConfiguration } from '../../member/configuration/index.js'
 import type { OpenedData } from '../../member/open/open-data.js'
@@ -100,10 +101,10 @@ async function isSharedTarget(
   if (isRestored || backups.every(({ state }) => state !== 'saved')) {
     const { timelines } = await readCatalogue(target, signal)
     const ids = [
-      ...timelines.map((each) => BigInt(`0x${each.clusterId}`)),
-      ...(await listRestores(target, signal)).map((each) => each.clusterId),
+      ...timelines.map((each) => each.clusterId),
+      ...(await listRestores(target, signal)).map((each) => toHexId(each.clusterId)),
     ]
-    if (ids.includes(clusterId)) return false
+    if (ids.includes(toHexId(clusterId))) return false
   }
   if (!isRestored) return true
   for (const { snapshot } of foreign)

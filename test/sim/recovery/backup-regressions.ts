@@ -1,4 +1,4 @@
-/** The steps on which rule 14 found a fault. The seed decides only the timing. */
+/** The steps on which the explorer found a fault of the backup. The seed decides only the timing. */
 export const backupRegressions = [
   {
     fault: 'a running writer misses that a record segment is gone',
@@ -60,5 +60,11 @@ export const backupRegressions = [
     fault: "a joining member's offer leaves production open to a drill for a minute",
     seed: 44000176,
     steps: '3 backup auto users programs: recover a cluster, drill-on-copy 12',
+  },
+  {
+    fault: 'a timeline without a manifest keeps a recovered cluster from ever backing up',
+    seed: 1,
+    steps:
+      '1 backup: blackout, recover a local, grow, backup-old, recover a any, kill ab, backup-read-only, recover b backup',
   },
 ]

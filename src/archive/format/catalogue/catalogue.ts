@@ -31,6 +31,7 @@ export interface Gap {
 export interface Timeline {
   /** If the timeline has forked, each fork is listed as `TIMELINE.WRITER`. */
   readonly id: string
+  /** Empty if none of its manifests can be read. */
   readonly clusterId: string
   /** Oldest first. Empty if there is no base. */
   readonly periods: readonly Period[]
