@@ -67,4 +67,14 @@ export const backupRegressions = [
     steps:
       '1 backup: blackout, recover a local, grow, backup-old, recover a any, kill ab, backup-read-only, recover b backup',
   },
+  {
+    fault: 'a restart makes the status pass before a restore would choose the recovered cluster',
+    seed: 1,
+    steps: '1 backup auto: blackout, recover a local, kill a, start a, lose-all',
+  },
+  {
+    fault: 'a restart makes the status pass before a restore would choose the forced cluster',
+    seed: 1,
+    steps: '1 backup auto: blackout, force a, kill a, start a, lose-all',
+  },
 ]

@@ -125,6 +125,25 @@ test('a restored cluster has a problem until its first snapshot', async () => {
   expect(await problemsOf(cluster)).toEqual([])
 })
 
+test.for([
+  { servedMs: 0, count: 1 },
+  { servedMs: 12_000, count: 0 },
+])(
+  'a restored cluster that restarts after $servedMs ms has $count problems',
+  async ({ servedMs, count }) => {
+    const cluster = await backedUp()
+    cluster.wipeDisk('a')
+    await cluster.start('a')
+    await cluster.complete(cluster.store('a').put({ key: bytes('key') }))
+    await cluster.advance(servedMs)
+    cluster.machine('a').kill()
+    await cluster.start('a')
+    expect(await problemsOf(cluster)).toHaveLength(count)
+    await cluster.advance(8000)
+    expect(await problemsOf(cluster)).toEqual([])
+  },
+)
+
 test('a change of voters is a problem until the backup has it', async () => {
   const cluster = await backedUp()
   cluster.bucket.readError = (name) => (name.endsWith('.members') ? 'backup-not-found' : undefined)

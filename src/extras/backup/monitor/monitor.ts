@@ -1,3 +1,4 @@
+import { decodeAncestry } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { type ContinuousBackup, CurrentKeeper } from '../../../archive/writer/index.js'
 import { backoffBoundMs } from '../../../base/time/backoff.js'
@@ -173,10 +174,18 @@ export class BackupMonitor {
       location: target.locate(),
       standing: this.#standing(),
       revision: data.store.recorded.revision,
-      isFresh: this.#isFresh,
+      isFresh: this.#isFresh || this.#mayNotBeCurrent(),
       isUnpublished: recoveries.isUnpublished(),
       volumeBytes: data.space.disks[0]?.totalBytes,
     }
+  }
+
+  /** Whether the cluster has not seen its timeline current since its last fork or restore. That outlasts a restart. */
+  #mayNotBeCurrent(): boolean {
+    const { data, memory } = this.#options
+    const fork = decodeAncestry(data.store.recorded.ancestry)?.at(-1)
+    if (fork !== undefined) return memory.checkedMs < fork.dateMs
+    return memory.checkedMs === 0 && data.peers.directory.standing.restoredRevision > 0
   }
 
   /** Updates the parts of the view that need no request. Returns whether a read is due for lack of a leader. */

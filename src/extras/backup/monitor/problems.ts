@@ -22,7 +22,7 @@ export interface Subject {
   readonly location: string
   readonly standing: Standing
   readonly revision: number
-  /** Whether it may have begun a timeline, as a new, restored or forced cluster does. */
+  /** Whether it may have begun a timeline, as a new, restored or forced cluster does, even before a restart. */
   readonly isFresh: boolean
   /** Whether its cluster began with a recovery that the backup is not known to have. */
   readonly isUnpublished: boolean
