@@ -340,6 +340,7 @@ export class EtcdSnapshot implements StateContents {
     }
     for await (const some of this.leases()) leases += some.length
     for await (const _verified of this.revisionInfos());
+    await this.cluster()
     await this.checkChecksum()
     return { revision: this.revision, changes, leases, sizeBytes: this.#bolt.sizeBytes }
   }
