@@ -85,7 +85,8 @@ test('with --listen-client-http-urls, each port serves only its protocol', async
 test.each(['0.0.0.0', '[::]'])('%s covers both families on every listener', async (host) => {
   const flags = ['client', 'client-http', 'peer', 'metrics']
   const ports = await Promise.all(flags.map(() => freePort()))
-  await start('a', ...flags.map((flag, at) => `--listen-${flag}-urls=http://${host}:${ports[at]}`))
+  const urls = flags.map((flag, at) => `--listen-${flag}-urls=http://${host}:${ports[at]}`)
+  await start('a', '--peer-port-firewalled', ...urls)
   const attempts = ports.flatMap((port) => loopbacks.map((loopback) => connects(loopback, port)))
   await expect(Promise.all(attempts)).resolves.toHaveLength(4 * loopbacks.length)
 })

@@ -232,6 +232,7 @@ function configurationOf(id: bigint, flags: string[]): MemberConfiguration {
     `--name=m${id}`,
     `--data-dir=${dataDirectory}`,
     '--engine=memory',
+    '--peer-port-firewalled',
     '--wait-cluster-ready-timeout=1ms',
     ...flags,
   ]
