@@ -26,7 +26,8 @@ test('a restore is kept although the old cluster has started first', async () =>
     })
   {
     await using member = await startOther()
-    for (const line of ['put key wanted', `snapshot save ${file}`, 'del key'])
+    const add = `member add default --peer-urls=${own}`
+    for (const line of ['put key wanted', `snapshot save ${file}`, 'del key', add])
       await runLine(line, { ETCDCTL_ENDPOINTS: member.endpoint })
     expect(await recover('--dry-run')).toMatchObject({
       out: expect.stringContaining('Plan: join'),
