@@ -18,7 +18,7 @@ export function exposedAmong(flags: Flags, urls: readonly string[]): string | un
 
 /**
  * Returns an exposed address of a member of this cluster. The recorded URLs count too, because members
- * connect to whoever holds them.
+ * connect to any host at those addresses.
  * @param isListening whether the member listens for peers even if it has none
  */
 export function exposedPeerUrl(

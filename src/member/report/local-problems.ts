@@ -35,7 +35,7 @@ function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
 }
 
 function waitProblems(name: string, gate: ReplicatedStore['gate']): Problem[] {
-  // Whoever holds a member back reports why.
+  // The check that holds a member back reports the reason.
   if (gate.isOpen || gate.isBehind) return []
   const state = gate.hasData ? 'finished its initial setup' : "received the cluster's data"
   return [problem('member-waiting', `member ${name} has not ${state} yet`)]
