@@ -45,8 +45,8 @@ export interface Replica {
   verify(): Promise<void>
   /** Stores the changes that `apply` has buffered. */
   flush(): Promise<void>
-  /** Rejects if the copy has lost changes that it had stored. */
-  confirm(): Promise<void>
+  /** Rejects if the copy has lost changes, or the server that reported `revision` has another history. */
+  confirm(revision: number): Promise<void>
   /** Receives an upper bound on the number of missing revisions, which is at least 1. */
   onLag(revisions: number): void
 }
@@ -223,7 +223,7 @@ export class LiveSession {
           (quietMs >= progressTimeoutMs && (await this.#skipIfUnchanged(revision)))
         if (isStored) {
           const storedMs = clock.nowMs()
-          await replica.confirm()
+          await replica.confirm(revision)
           return clock.nowMs() - storedMs <= maxLagMs
         }
         await pause(clock, progressIntervalMs, this.#source)
@@ -326,7 +326,7 @@ export async function isUnchanged(
  * {@link isUnchanged} for a range of any size: etcd loads all values of a range into memory before
  * it filters by revision.
  */
-export async function isUnchangedInPages(
+async function isUnchangedInPages(
   read: Read,
   range: Required<KeyRange>,
   since: number,

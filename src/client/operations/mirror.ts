@@ -80,7 +80,7 @@ class OverwriteNeededError extends MetastoreError {
 
 /**
  * The time limit for catching up after a stop. It starts below the 10 seconds after which Docker
- * kills a container, and grows because confirming a prefix can take a scan of its keys.
+ * kills a container, and grows because verifying the source takes a scan of its keys.
  */
 function finalCopyMs(keyCount: number): number {
   return 8000 + 1000 * Math.floor(keyCount / 25_000)
@@ -205,6 +205,7 @@ export class Mirror {
         const status = await this.#retry(() => this.#sourceStatus())
         const counted = await this.#countSource()
         if (restart && !mayOverwrite) await this.#requireSafeCopy(counted, restart)
+        restart = undefined
         this.#sourceMark = markOf(status, counted.header?.revision ?? 0)
         await this.#copy(counted)
         this.#isFollowing = true
@@ -222,7 +223,8 @@ export class Mirror {
           : cause
         const needsCopy = hasCode(error, 'compacted', 'cluster-mismatch', 'lease-not-found')
         if (!needsCopy || signal.aborted) throw error
-        restart = error
+        // A compaction during the comparison must not hide a restore.
+        if (!hasCode(restart, 'cluster-mismatch')) restart = error
         if (this.#isFollowing) this.#record.revision = this.#position.revision
         this.#isFollowing = false
         if (mayOverwrite) this.#batch.clear()
@@ -270,11 +272,31 @@ export class Mirror {
     return statusIfAllowed(this.#options.source.call(MaintenanceService.status, {}, options))
   }
 
-  /** `signal` aborts on a disconnect, after which another history could respond. */
-  async #markSource(read: Read, signal: CancelSignal): Promise<void> {
+  /** Requires the source's history up to `position` to be the copied one. */
+  async #verifySource(read: Read, position: Position, signal: CancelSignal): Promise<void> {
+    const { range } = this.#options
     const status = await this.#sourceStatus(signal)
-    const { header } = await read({ key: this.#options.range.key, countOnly: true })
+    const { header } = await read({ key: range.key, countOnly: true, revision: position.revision })
+    const isSame = await this.#recent.matches(read, range, position)
+    if (!isSame) throw new MetastoreError('cluster-mismatch')
     if (status && !signal.aborted) this.#sourceMark = markOf(status, header?.revision ?? 0)
+  }
+
+  /**
+   * Requires the source that has just reported `revision` to be the verified one. An open watch
+   * does not show that: a proxy can resume it elsewhere, and reads can use another connection.
+   */
+  async #confirmSource(read: Read, revision: number, signal: CancelSignal): Promise<void> {
+    const status = await this.#sourceStatus(signal)
+    // A lagging member's log says nothing about that revision.
+    const isCurrent = status !== undefined && (status.header?.revision ?? 0) >= revision
+    const log = isCurrent ? relationOf(this.#sourceMark, markOf(status, revision)) : undefined
+    if (log === 'replaced') throw new MetastoreError('cluster-mismatch')
+    // The next session verifies the history.
+    if (log === 'unknown')
+      throw new MetastoreError('leader-changed', 'the source has held an election')
+    const current = await this.#recent.confirmLatest(read, this.#options.range.key, revision)
+    if (isCurrent && current && !signal.aborted) this.#sourceMark = markOf(status, current)
   }
 
   /** Syncs the destination to the revision of a count. */
@@ -310,7 +332,7 @@ export class Mirror {
   async *#keys(store: RemoteStore, revision: number): AsyncGenerator<KeyValue, void> {
     const read = (request: Partial<RangeRequest>) => this.#read(store, { ...request, revision })
     for await (const { kvs } of readPages(read, this.#options.range)) {
-      if (store === this.#options.source) for (const kv of kvs) this.#recent.add(kv)
+      if (store === this.#options.source) for (const kv of kvs) this.#recent.addRead(kv)
       const hasMetadata =
         kvs.some(({ key }) => isReservedKey(key)) && (await this.#hasTopics(store))
       const keys = hasMetadata ? kvs.filter(({ key }) => !isReservedKey(key)) : kvs
@@ -358,18 +380,16 @@ export class Mirror {
       replica: {
         from,
         clusterId: this.#sourceCluster,
-        verify: async () => {
-          const isSame = await this.#recent.matches(read, range, from)
-          if (!isSame) throw new MetastoreError('cluster-mismatch')
-        },
+        verify: () => this.#verifySource(read, from, source),
         flush: () => this.#batch.flush(),
-        confirm: async () => {
-          // The earlier mark stays valid, and the session's own reads report an outage.
-          this.#markSource(read, source).catch(() => {})
-          await this.#destinationCheck.confirm(
-            (request) => this.#read(destination, request, source),
-            range.key,
-          )
+        confirm: async (revision) => {
+          await Promise.all([
+            this.#confirmSource(read, revision, source),
+            this.#destinationCheck.confirm(
+              (request) => this.#read(destination, request, source),
+              range.key,
+            ),
+          ])
           await this.#retry(() => this.#leases.confirm(source), source)
         },
         onLag: (behind) => {
@@ -395,7 +415,7 @@ export class Mirror {
 
   /** Adds one revision's events to the batch. */
   async #queue(events: readonly Event[]): Promise<void> {
-    for (const { kv } of events) this.#recent.add(kv)
+    for (const { kv } of events) this.#recent.addChange(kv)
     const changes = await this.#withoutMetadata(events)
     await this.#batch.add(await this.#changing(changes))
     for (const { kv } of changes) this.#record.addSourceKey(kv.key, kv)

@@ -468,14 +468,19 @@ describe('a stop', () => {
   })
 
   test('has more time for more keys', async () => {
-    const { source, clock, log, stop } = await start((server) => {
+    const { clock, log, stop } = await start((server) => {
       const range = server.range.bind(server)
       server.range = async (request, options) => ({
         ...(await range(request, options)),
         ...(request.countOnly && { count: 50_000 }),
       })
+      // The mirror would notice the false count when it verifies the copy.
+      const watch = server.watch.bind(server)
+      server.watch = (listener) => {
+        server.isDown = true
+        return watch(listener)
+      }
     })
-    source.isDown = true
     stop()
     await clock.advance(9999)
     expect(log.at(-1)).toBe('waiting: down')

@@ -135,7 +135,8 @@ class ScriptedServer {
   async call(method) {
     if (method !== MaintenanceService.status) return { grantedTtl: 9 }
     if (this.deniesStatus) throw new MetastoreError('permission-denied')
-    return { raftTerm: this.term, raftIndex: this.revision + this.surplus }
+    const { revision } = this
+    return { header: { revision }, raftTerm: this.term, raftIndex: revision + this.surplus }
   }
 
   async leaseGrant() {
