@@ -43,6 +43,8 @@ const storedFormats = {
     name: 'bootstrap record',
     introducedIn: { 1: '0.5.0', 2: '0.6.0', 3: '0.11.0' },
   },
+  /** The value of a removed member's row, and `name` in the command that writes it. Earlier releases ignore both, and leave the row empty, which counts as an unknown machine. */
+  removedMember: { name: 'removed member', introducedIn: { 1: '0.11.0' } },
   /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */
   removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
   /** Also a row that earlier releases keep but ignore. Its absence needs no migration. */
@@ -56,6 +58,8 @@ const storedFormats = {
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   archiveRun: { name: 'run manifest', introducedIn: { 1: '0.4.0' } },
+  /** The optional field `place` in a run manifest. Without it, a run under a member's name counts as that member's. */
+  runPlace: { name: 'run place', introducedIn: { 1: '0.11.0' } },
   archiveBase: { name: 'base manifest', introducedIn: { 1: '0.4.0' } },
   /** The run manifests and segments of topic records. Earlier releases ignore them. */
   archiveRecords: { name: 'record segment', introducedIn: { 1: '0.9.0' } },
@@ -65,6 +69,8 @@ const storedFormats = {
   archiveMembers: { name: 'member list', introducedIn: { 1: '0.6.0' } },
   /** Names the timeline that a restore loads. Earlier releases ignore the file. */
   archiveCurrent: { name: 'current timeline record', introducedIn: { 1: '0.6.0' } },
+  /** The optional field `handover` in that file. Without it, nothing is offered, so an earlier release's writer takes no offer. */
+  currentHandover: { name: 'handover', introducedIn: { 1: '0.11.0' } },
   /** Names the member that `recover` has chosen as the seed. Earlier releases ignore the file. */
   archiveClaim: { name: 'recovery claim', introducedIn: { 1: '0.8.0' } },
   /** Says that a timeline's cluster has moved to another archive. Earlier releases ignore the file. */
