@@ -67,6 +67,14 @@ test.each([[[]], [scheduled]])(
   },
 )
 
+test('an empty member exits beside a damaged snapshot, which may be its own', async () => {
+  const cluster = await backedUp(scheduled)
+  cluster.wipeDisk('a')
+  for (const name of filesOf(cluster).filter((each) => /^[^/]+\.db$/.test(each)))
+    cluster.bucket.objects.set(name, Buffer.from('damaged'))
+  await expect(cluster.start('a')).rejects.toThrow("may hold this cluster's data")
+})
+
 test.each(['the same', 'an earlier'])(
   'an empty member exits if its snapshots are newer than an archive of %s cluster',
   async (which) => {
