@@ -356,6 +356,15 @@ groups:
         annotations:
           summary: A restored cluster saves only scheduled snapshots
           description: If it replaces the cluster that wrote the backup, restart each member with `--backup-continuous`. Otherwise give it its own `--backup-directory`, or keep to snapshots with `--backup-continuous=false`.
+      - alert: MetastoreBackupRecordsDiffer
+        expr: max by (job, namespace) (metastore_problem{problem="backup-records-differ"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: backup-records-differ
+        annotations:
+          summary: Only some members back up topic records
+          description: Restart each member that omits them with `--backup-include-records=true`, or remove that setting from its configuration file. To back up no records, give every member `--backup-include-records=false`.
       - alert: MetastoreRecoveryIgnored
         expr: max by (job, namespace) (metastore_problem{problem="recovery-ignored"} == 1)
         for: 1m

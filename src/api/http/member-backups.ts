@@ -8,6 +8,8 @@ export interface BackupReport {
   readonly isFailing?: boolean | undefined
   /** Undefined while the member's keys do not match the backup, and so say nothing about it. */
   readonly isEncrypted?: boolean | undefined
+  /** Undefined if the member would omit topic records, but the cluster has no topics. */
+  readonly omitsRecords?: boolean | undefined
   /** Undefined if continuous backup is off. */
   readonly archive?: ArchiveStatus | undefined
 }

@@ -36,7 +36,17 @@ export function backupProblems(observations: readonly Observation[]): Problem[] 
   if (schedules.length > 0 && schedules.every(({ overdue }) => overdue)) {
     problems.push(problem('backup-behind', 'no snapshot was saved in the last two intervals'))
   }
-  return problems
+  return [...problems, ...recordProblems(observations)]
+}
+
+/** Any member can become the writer, so leaving out records is a choice only if all of them do. */
+function recordProblems(observations: readonly Observation[]): Problem[] {
+  const namesWith = (omits: boolean) =>
+    observations.filter(({ details }) => details?.backups?.omitsRecords === omits).map(nameOf)
+  const [omitting, including] = [namesWith(true), namesWith(false)]
+  if (omitting.length === 0 || including.length === 0) return []
+  const detail = `topic records are backed up by ${including.join(', ')}, but not by ${omitting.join(', ')}`
+  return [problem('backup-records-differ', detail)]
 }
 
 /** A working backup counts as behind until the partitions that a recovery holds can be read. */

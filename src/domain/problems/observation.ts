@@ -31,7 +31,11 @@ export interface ObservedDetails {
   readonly status?: ObservedStatus | undefined
   readonly certificates: readonly ObservedCertificate[]
   readonly backups?:
-    | { readonly failing: boolean; readonly overdue?: boolean | undefined }
+    | {
+        readonly failing: boolean
+        readonly overdue?: boolean | undefined
+        readonly omitsRecords?: boolean | undefined
+      }
     | undefined
   readonly archive?: Omit<ArchiveReport, 'appliedIndex' | 'name' | 'hasLeader'> | undefined
   readonly problems?: { readonly findings: readonly ReportedProblem[] } | undefined

@@ -160,6 +160,11 @@ export const problemRemedies = {
     text: ([verify]) =>
       `Follow the remedy of backup-not-current or backup-unused, and this clears within 5 minutes. If the status has neither, run \`${verify}\`.`,
   }),
+  'agree-on-records': safe({
+    commands: () => ['--backup-include-records=true', '--backup-include-records=false'],
+    text: ([include, omit]) =>
+      `Restart each member that omits them with \`${include}\`, or remove that setting from its configuration file. To back up no records, give every member \`${omit}\`.`,
+  }),
   'accept-missing-backup': destructive({
     commands: () => [acceptCommand('backup-missing')],
     text: ([accept]) =>

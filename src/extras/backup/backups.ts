@@ -206,11 +206,13 @@ export class Backups {
     // Once this member is closing, peers take over instead of waiting for it.
     const continuous = this.#closing.signal.aborted ? undefined : this.#continuous
     const isUnread = this.#unreadMs !== undefined
+    const hasTopics = this.#topics?.feed?.mayHavePartitions()
     return {
       lastBackupMs: this.#scheduled?.lastBackupMs,
       isFailing: this.#scheduled?.isBackupFailing ?? isUnread,
       isEncrypted:
         this.#key.problems().length > 0 ? undefined : this.#target.encryption !== undefined,
+      omitsRecords: this.#configuration.includesRecords ? false : hasTopics || undefined,
       archive: continuous && {
         ...continuous.status(this.monitor?.correct),
         ...(isUnread && { failing: true }),

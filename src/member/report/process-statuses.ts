@@ -154,6 +154,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
     lastBackupMs,
     isFailing: failing = false,
     isEncrypted: encrypted,
+    omitsRecords,
   }: BackupReport): BackupStatus | undefined {
     const { configuration, environment } = this.#options
     if (configuration.backups === undefined) return undefined
@@ -168,6 +169,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       failing,
       overdue,
       encrypted,
+      omitsRecords,
     }
   }
 }

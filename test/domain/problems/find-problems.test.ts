@@ -35,6 +35,7 @@ const recovering = (awaited: string[], archive = {}) => ({
   archive: ArchiveStatus.create({ writing: true, ...archive }),
 })
 const overdue = (overdue: boolean) => ({ backups: { failing: false, overdue } })
+const omitting = (omitsRecords?: boolean) => ({ backups: { failing: false, omitsRecords } })
 
 test.each([
   ['one member', [observed(1)], []],
@@ -95,6 +96,20 @@ test.each([
     'a missing snapshot while a restarted writer is still reading the archive',
     [observed(1, {}, writer(0)), observed(2, {}, unarchived), observed(3)],
     ['backup-behind'],
+  ],
+  [
+    'a member that omits topic records beside one that includes them',
+    [observed(1, {}, omitting(true)), observed(2, {}, omitting(false)), observed(3)],
+    ['backup-records-differ'],
+  ],
+  [
+    'a member of 0.10.0 beside members that agree on topic records',
+    [
+      observed(1, {}, omitting(false)),
+      observed(2, {}, omitting(false)),
+      observed(3, {}, omitting()),
+    ],
+    [],
   ],
 ])('judges %s', (_, observations, expected) => {
   expect(findProblems(observations, 0).map(({ id }) => id)).toEqual(expected)

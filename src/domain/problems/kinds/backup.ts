@@ -52,6 +52,12 @@ export const backupKinds = {
     remedy:
       'If it replaces the cluster that wrote the backup, restart each member with `--backup-continuous`. Otherwise give it its own `--backup-directory`, or keep to snapshots with `--backup-continuous=false`.',
   },
+  'backup-records-differ': {
+    severity: 'warning',
+    scope: 'cluster',
+    title: 'Only some members back up topic records',
+    remedy: advise('agree-on-records'),
+  },
   'recovery-ignored': {
     severity: 'critical',
     scope: 'cluster',
