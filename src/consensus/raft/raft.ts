@@ -290,10 +290,17 @@ export class Raft {
   /** The progress of the other members. Empty unless this member is the leader. */
   progress(): MemberProgress[] {
     const { leaderState } = this.#member
-    const others = leaderState === undefined ? [] : [...leaderState.tracker.others()]
-    return others.map(([id, { state, match, next, inflights, isActive: active }]) => {
-      return { id, state, match, next, appendsInFlight: inflights.count, active }
-    })
+    if (leaderState === undefined) return []
+    return [...leaderState.tracker.others()].map(([id, progress]) => ({
+      id,
+      state: progress.state,
+      match: progress.match,
+      next: progress.next,
+      appendsInFlight: progress.inflights.count,
+      active: progress.isActive,
+      sentRound: leaderState.lastReadRound,
+      confirmedRound: progress.confirmedReadRound,
+    }))
   }
 
   /**

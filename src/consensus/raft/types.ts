@@ -239,4 +239,8 @@ export interface MemberProgress {
   readonly appendsInFlight: number
   /** Whether the member responded, or was added, within the last two election timeouts. */
   readonly active: boolean
+  /** The latest ReadIndex round that the leader has sent in this term. */
+  readonly sentRound: number
+  /** The latest one that the member has confirmed. */
+  readonly confirmedRound: number
 }

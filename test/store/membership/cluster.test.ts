@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { AddedMember, MemberChangeRequest } from '../../../src/wire/index.js'
 import {
@@ -11,9 +11,9 @@ import {
 
 const peerUrls = ['http://new:2380']
 
-/** Starts three members and waits until they have published their names. */
-async function startCluster(options: ClusterOptions = {}): Promise<StoreCluster> {
-  const cluster = await StoreCluster.start(options)
+/** Starts the members and waits until they have published their names. */
+async function startCluster(options: ClusterOptions = {}, count = 3): Promise<StoreCluster> {
+  const cluster = await StoreCluster.start(options, count)
   await cluster.leader()
   for (const store of cluster.all()) await cluster.wait(store.publish(about(idOf(store))))
   return cluster
@@ -189,4 +189,79 @@ test('concurrent membership changes are serialized', async () => {
   const codes = outcomes.map((each) => (each.status === 'fulfilled' ? 'added' : each.reason.code))
   expect(codes).toEqual(['added', 'too-many-learners'])
   expect(await leader.members()).toHaveLength(4)
+})
+
+describe('just after a member has failed', () => {
+  const unhealthy = { code: 'unhealthy-cluster' }
+
+  async function withFailedFollower() {
+    const cluster = await startCluster()
+    const leader = await cluster.leader()
+    const [failed = 0n, running = 0n] = cluster.others(leader)
+    cluster.network.isolate(failed)
+    return { cluster, leader, failed, running }
+  }
+
+  test.each(['follower', 'leader'])('removing the running %s is rejected', async (role) => {
+    const { cluster, leader, running } = await withFailedFollower()
+    await using _ = cluster
+    const id = role === 'leader' ? idOf(leader) : running
+    await expect(cluster.wait(leader.cluster.removeMember({ id }))).rejects.toMatchObject(unhealthy)
+    await cluster.wait(leader.put({ key: Buffer.from('k') }))
+  })
+
+  test('adding a voter is rejected', async () => {
+    const { cluster, leader } = await withFailedFollower()
+    await using _ = cluster
+    const adding = leader.cluster.addMember({ peerUrls })
+    await expect(cluster.wait(adding)).rejects.toMatchObject(unhealthy)
+    await cluster.wait(leader.put({ key: Buffer.from('k') }))
+  })
+
+  test('it can be removed, and a learner added, without a wait', async () => {
+    const { cluster, leader, failed } = await withFailedFollower()
+    await using _ = cluster
+    const startMs = cluster.clock.nowMs()
+    await cluster.wait(leader.cluster.addMember({ peerUrls, isLearner: true }))
+    await cluster.wait(leader.cluster.removeMember({ id: failed }))
+    expect(cluster.clock.nowMs() - startMs).toBeLessThan(electionTimeoutMs / 2)
+  })
+
+  test('a removal is rejected if the failure came while data moved off the member', async () => {
+    await using cluster = await startCluster()
+    const leader = await cluster.leader()
+    const [failed = 0n, id = 0n] = cluster.others(leader)
+    leader.cluster.beforeRemoval(async () => cluster.network.isolate(failed))
+    await expect(cluster.wait(leader.cluster.removeMember({ id }))).rejects.toMatchObject(unhealthy)
+  })
+
+  test('a sole voter does not promote it on request', async () => {
+    await using cluster = await startCluster({}, 1)
+    const leader = await cluster.leader()
+    const id = idOf(await join(cluster, leader, true))
+    cluster.network.isolate(id)
+    const promoting = leader.cluster.promoteMember({ id })
+    await expect(cluster.wait(promoting)).rejects.toMatchObject(unhealthy)
+    await cluster.wait(leader.put({ key: Buffer.from('k') }))
+  })
+
+  test('a sole voter promotes it automatically only once it is back', async () => {
+    await using cluster = await startCluster({ memberLimits: { autoPromote: true } }, 1)
+    const leader = await cluster.leader()
+    const learner = await join(cluster, leader, true)
+    cluster.network.isolate(idOf(learner))
+    await cluster.clock.advance(5 * electionTimeoutMs)
+    await cluster.wait(leader.put({ key: Buffer.from('k') }))
+    cluster.network.heal()
+    await cluster.clock.until(() => learner.getRaftStatus().state === 'follower')
+  })
+})
+
+test('a removal waits for a member that misses a heartbeat', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const [late = 0n, id = 0n] = cluster.others(leader)
+  delayBetween(cluster, idOf(leader), late)
+  await cluster.wait(leader.cluster.removeMember({ id }))
+  expect(leader.wasRemoved(id)).toBe(true)
 })

@@ -177,7 +177,7 @@ export function removeMember(
 }
 
 /**
- * The server's own check can be turned off, and takes an election timeout to notice a failure.
+ * The server's own check can be turned off, and does not name the members that are down.
  * Removing a member that is down never costs the quorum.
  */
 async function requireQuorum(
