@@ -7,6 +7,8 @@ export interface FedPartition extends Pick<RecordCursor, 'groupId' | 'epoch' | '
   /** `TOPIC/PARTITION` */
   readonly name: string
   readonly isOffline: boolean
+  /** Changes when the partition gets another leader or its leader restarts. Only then can an old disk rewind it. */
+  readonly leaderRevision: number
 }
 
 /** The next batches of a partition. */
@@ -19,6 +21,8 @@ export interface FedPage
   readonly isRestart: boolean
   /** Whether it reaches the end that the partition had when the reading began. */
   readonly isLast: boolean
+  /** The partition's, when the reading began. */
+  readonly leaderRevision: number
 }
 
 export interface RecordFeed {

@@ -10,7 +10,7 @@ import {
 } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { RecordCheck } from './record-check.js'
-import type { FedPage } from './record-feed.js'
+import type { FedPage, FedPartition } from './record-feed.js'
 
 /** A new writer reads the header of each segment in the last run. */
 const maxRunSegments = 1000
@@ -41,6 +41,8 @@ export class RecordRuns {
   readonly #confirmedMs = new Map<bigint, number>()
   /** The partitions that the next segment confirms, and the date of each. */
   readonly #confirming = new Map<bigint, number>()
+  /** The leader revision at which each cursor was last compared with its partition. */
+  readonly #leaderRevisions = new Map<bigint, number>()
   #stampMs: number
   #run: RecordRunId | undefined
   #segments = 0
@@ -64,14 +66,25 @@ export class RecordRuns {
   }
 
   /**
+   * Whether the partition is known to continue its cursor, so that their end offsets tell what is missing.
+   * One that an old disk has rewound can grow back to the same offset.
+   */
+  isContinuedBy({ groupId, epoch, term, leaderRevision }: FedPartition): boolean {
+    const cursor = this.resumeAt(groupId)
+    if (cursor?.epoch !== epoch || cursor.term !== term) return false
+    return cursor.last === undefined || this.#leaderRevisions.get(groupId) === leaderRevision
+  }
+
+  /**
    * Returns how many records expired before they could be read.
    * @param isNew is true if the partition was created while the backup ran
    */
   async add(
     groupId: bigint,
-    { isRestart, isLast, ...page }: FedPage,
+    { isRestart, isLast, leaderRevision, ...page }: FedPage,
     isNew: boolean,
   ): Promise<number> {
+    this.#leaderRevisions.set(groupId, leaderRevision)
     const before = this.cursors.get(groupId)
     const continued = isRestart ? undefined : before
     if (continued?.isComplete && continued.endOffset === page.endOffset) return 0
@@ -95,7 +108,7 @@ export class RecordRuns {
 
   /** Drops what it knows of all other partitions. */
   keepOnly(groupIds: ReadonlySet<bigint>): void {
-    for (const known of [this.cursors, this.#confirmedMs])
+    for (const known of [this.cursors, this.#confirmedMs, this.#leaderRevisions])
       for (const id of known.keys()) if (!groupIds.has(id)) known.delete(id)
   }
 

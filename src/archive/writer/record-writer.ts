@@ -112,7 +112,7 @@ export class RecordWriter {
     const { clock, feed, isWriter } = this.#options
     const partitions = (isWriter() && feed()?.partitions()) || []
     if (partitions.length === 0) return 0
-    if (partitions.some((each) => each.isOffline || !this.#continues(each)))
+    if (partitions.some((each) => each.isOffline || !this.#runs?.isContinuedBy(each)))
       this.#behindMs ??= clock.nowMs()
     return lagSince(this.#behindMs, clock.nowMs())
   }
@@ -276,7 +276,7 @@ export class RecordWriter {
     const seenMs = new Map(online.map(({ groupId }) => [groupId, dateMs()]))
     const firstOffsets = new Map<bigint, number>()
     const changed = new Set(await feed.findChanged(this.#ends(online), this.#closing))
-    const due = online.filter((each) => changed.has(each.groupId) || !this.#continues(each))
+    const due = online.filter((each) => changed.has(each.groupId) || !runs.isContinuedBy(each))
     const queue = due.map((each) => ({
       ...each,
       pages: feed.pages(each.groupId, runs.resumeAt(each.groupId), this.#closing),
@@ -330,11 +330,6 @@ export class RecordWriter {
     this.gaps++
     this.#options.onGap?.()
     this.#warnings.warn('topic records expired before they were archived', { partition, records })
-  }
-
-  #continues({ groupId, epoch, term }: FedPartition): boolean {
-    const cursor = this.#runs?.resumeAt(groupId)
-    return cursor?.epoch === epoch && cursor.term === term
   }
 
   #ends(partitions: readonly FedPartition[]): Map<bigint, number> {

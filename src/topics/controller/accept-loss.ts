@@ -115,7 +115,7 @@ async function accepts(
 /** @throws MetastoreError `too-few-brokers` */
 function emptiestBroker({ broker, store }: AcceptLossParts, what: string): bigint {
   const { metadata } = broker
-  const [emptiest] = [...metadata.online]
+  const [emptiest] = [...metadata.online.keys()]
     .filter((id) => !store.wasRemoved(id) && broker.reaches(id))
     .sort((one, other) => metadata.loadOf(one).replicas - metadata.loadOf(other).replicas)
   if (emptiest !== undefined) return emptiest

@@ -2,7 +2,6 @@ import { expect, test, vi } from 'vitest'
 import { applyRetention, readCatalogue } from '../../../src/archive/format/index.js'
 import { verifyArchive } from '../../../src/archive/replay/index.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { describeArchive, summarizeArchive } from '../../../src/domain/problems/archive-summary.js'
 import { checkStoredRecords } from '../../../src/extras/backup/stored-records.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { RecordsBuilder } from '../../../src/topics/partitions/records/records-builder.js'
@@ -10,45 +9,12 @@ import * as wire from '../../../src/wire/index.js'
 import { put, read } from '../scenarios/requests.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { readerOf, swapObjects } from '../world/bucket.js'
+import { archive, archived, statusOf, writerFirst } from './archived-site.js'
 import { backupFlags, settleMs } from './site.js'
 import { keysOnlyFlags, TopicSite } from './topic-site.js'
 
-/** Archives each record in a segment of its own. */
-async function archived(records: string[], { names = 'a', flags = [] } = {}) {
-  const site = await TopicSite.open({ flags: [...backupFlags, ...flags], names })
-  await put(site.cluster, 'a', 'key', 'value')
-  await site.cluster.advance(3000)
-  await archive(site, ...records)
-  return site
-}
-
-async function archive(site: TopicSite, ...records: string[]) {
-  for (const record of records) {
-    await site.append(record)
-    await site.cluster.advance(2000)
-  }
-}
-
 const momentAgo = ({ cluster }: TopicSite) =>
   Date.UTC(2030, 0, 1) + Math.floor(cluster.clock.nowMs()) - 1000
-
-function statusOf({ cluster }: TopicSite, reachable = cluster.running): string {
-  const reports = reachable.map((name) => {
-    const { archive, status } = cluster.machine(name).port.services.statuses.own()
-    return {
-      ...archive,
-      name,
-      appliedIndex: status.raftAppliedIndex,
-      hasLeader: status.leader !== 0n,
-    }
-  })
-  return describeArchive(summarizeArchive(reports)).join(', ')
-}
-
-function writerFirst(site: TopicSite): string[] {
-  const [, writer] = /writer: (\w+)/.exec(statusOf(site))
-  return [writer, ...site.names.filter((name) => name !== writer)]
-}
 
 function filesWith({ cluster }: TopicSite, text: string, kind = '-records-'): string[] {
   return [...cluster.bucket.objects].flatMap(([key, bytes]) =>

@@ -77,4 +77,10 @@ export const backupRegressions = [
     seed: 1,
     steps: '1 backup auto: blackout, force a, kill a, start a, lose-all',
   },
+  {
+    fault: 'the writer misses that a rewound partition has grown back to the archived offset',
+    seed: 78300741,
+    steps:
+      '3 backup auto topics programs clocks: replicas 5, partition a, blackout, backup-down, replicas 8, race, old-disk a',
+  },
 ]

@@ -88,7 +88,7 @@ export class HealthMonitor {
     const { metadata, store, reaches } = this.#options
     this.#refreshLocal()
     const removed = [...metadata.brokers].filter((id) => store.wasRemoved(id))
-    const up = new Set([...metadata.online].filter(reaches))
+    const up = new Set([...metadata.online.keys()].filter(reaches))
     const digests = [...this.#reports].map(([id, { digest }]) => `${id}:${digest}`)
     const inputs = `${metadata.revision} ${[...up]} ${removed} ${digests} ${this.#voters}`
     if (this.#summary?.inputs !== inputs) this.#summary = { inputs, value: this.#summarize(up) }

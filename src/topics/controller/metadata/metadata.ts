@@ -59,8 +59,8 @@ export interface MetadataObserver {
 export class Metadata {
   /** Members that host partitions. */
   readonly brokers = new Set<bigint>()
-  /** Brokers with a live heartbeat. */
-  readonly online = new Set<bigint>()
+  /** Brokers with a live heartbeat, and the revision at which each came online. Every start changes that. */
+  readonly online = new Map<bigint, number>()
   /** Keyed by name. */
   readonly topics = new Map<string, TopicMetadata>()
   readonly limits = new Map<bigint, KnownLimit>()
@@ -221,7 +221,7 @@ export class Metadata {
   #put(kv: KeyValue): void {
     const { folder, name } = splitKey(kv.key)
     if (folder === folders.brokers) this.brokers.add(idIn(kv.key))
-    else if (folder === folders.online) this.online.add(idIn(kv.key))
+    else if (folder === folders.online) this.online.set(idIn(kv.key), kv.modRevision)
     else if (folder === folders.lineages) this.#setLineage(groupIdIn(kv.key), kv)
     else if (folder === folders.limits) {
       const value = Buffer.from(kv.value)

@@ -157,7 +157,7 @@ export function healTopic(
   topic: TopicMetadata,
   lost: LostBrokers,
   room: Map<bigint, number>,
-  online: ReadonlySet<bigint>,
+  online: Pick<ReadonlySet<bigint>, 'has'>,
 ): TopicMetadata | undefined {
   const living = [...room.keys()]
   const placed = new Map<number, readonly bigint[]>()
@@ -193,7 +193,7 @@ export function substitute(
   replicas: readonly bigint[],
   lost: LostBrokers,
   living: readonly bigint[],
-  online: ReadonlySet<bigint>,
+  online: Pick<ReadonlySet<bigint>, 'has'>,
   turn: number,
 ): bigint[] {
   const free = living.filter((id) => !replicas.includes(id))

@@ -14,7 +14,8 @@ import { headerOf } from '../../partitions/records/record-batch.js'
 import { historyStartOf } from '../../partitions/recovery/rebuild-plan.js'
 import type { LocalBroker } from '../local-broker.js'
 import { epochIdOf } from '../metadata/lineage.js'
-import { groupIdOf, type Leader, partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
+import type { KnownLeader } from '../metadata/metadata.js'
+import { groupIdOf, partitionOf, topicIdOf } from '../metadata/metadata-schema.js'
 import { waitForRecords } from './record-waits.js'
 
 const readTimeoutMs = 5000
@@ -37,6 +38,7 @@ interface Partition extends Line {
   readonly groupId: bigint
   readonly name: string
   readonly isOffline: boolean
+  readonly leaderRevision: number
 }
 
 interface Page extends Position {
@@ -45,6 +47,7 @@ interface Page extends Position {
   readonly batches: readonly Buffer[]
   readonly isRestart: boolean
   readonly isLast: boolean
+  readonly leaderRevision: number
 }
 
 /** Reads all partitions for the continuous backup. */
@@ -67,7 +70,9 @@ export class BackupFeed {
       topic.partitions.map((_, partition) => {
         const groupId = groupIdOf(topic.id, partition)
         const isOffline = held.has(groupId) || monitor.seemsOffline(topic, partition)
-        return { groupId, name: `${topic.name}/${partition}`, isOffline, ...this.#lineOf(groupId) }
+        const name = `${topic.name}/${partition}`
+        const leaderRevision = this.#leaderRevisionOf(groupId)
+        return { groupId, name, isOffline, leaderRevision, ...this.#lineOf(groupId) }
       }),
     )
     this.#listed = { health, partitions }
@@ -102,6 +107,7 @@ export class BackupFeed {
     signal: CancelSignal,
   ): AsyncGenerator<Page, void> {
     const line = this.#lineOf(groupId)
+    const leaderRevision = this.#leaderRevisionOf(groupId)
     const read = ReadRequest.create({ earliest: true, maxRecords: 1, waitMs: 1 })
     // A waiting read without room returns only the offsets.
     let { firstOffset, endOffset } = ReadResponse.decode(
@@ -121,6 +127,9 @@ export class BackupFeed {
       const page = ExportRecordsResponse.decode(
         await this.#ask(line, { groupId, exportRecords }, signal),
       )
+      // Only the first page shows by itself that it continues what was read before.
+      if (!isFirst && this.#leaderRevisionOf(groupId) !== leaderRevision)
+        return yield* this.pages(groupId, { ...line, endOffset: offset, last }, signal)
       const batches = [...page.batches]
       if (page.summary.length > 0) {
         // Retention has moved the start, and the export has begun again.
@@ -145,6 +154,7 @@ export class BackupFeed {
         last,
         batches,
         isLast,
+        leaderRevision,
         isRestart: isRestart && isFirst,
       }
       offset = page.nextOffset
@@ -188,12 +198,18 @@ export class BackupFeed {
     )
   }
 
-  #leaderOf(groupId: bigint): Leader | undefined {
+  #leaderOf(groupId: bigint): KnownLeader | undefined {
     const { metadata } = this.#broker
     return metadata.leaderOf(
       metadata.topicWithId(topicIdOf(groupId))?.name ?? '',
       partitionOf(groupId),
     )
+  }
+
+  /** The term alone would miss a restart, because an old disk can repeat it. */
+  #leaderRevisionOf(groupId: bigint): number {
+    const { leaderId = 0n, modRevision = 0 } = this.#leaderOf(groupId) ?? {}
+    return Math.max(modRevision, this.#broker.metadata.online.get(leaderId) ?? 0)
   }
 
   #lineOf(groupId: bigint): Line {
