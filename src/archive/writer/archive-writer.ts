@@ -471,6 +471,7 @@ export class ArchiveWriter {
         ...timelines,
         next: start.timeline,
         restored,
+        lastWriteMs: log.last.timeMs,
         isForced: store.isForcedStart || hasForked,
         isClaimed,
         ancestry,

@@ -1,4 +1,5 @@
 import type { Logger } from '../../base/logging/logger.js'
+import type { TimelineLineage } from '../format/files/lineage.js'
 import {
   type Ancestry,
   encodeAncestry,
@@ -29,6 +30,8 @@ export interface NewTimeline extends OwnTimelines {
   readonly ancestry?: Ancestry
   /** Its revision is 0 unless the cluster was restored. */
   readonly restored: RestoredStart
+  /** The time of the cluster's latest revision. */
+  readonly lastWriteMs: number
 }
 
 /** Records where a timeline comes from, and whose place it takes. Call before its first manifest. */
@@ -60,20 +63,16 @@ export async function recordLineage(
   const sourceKey = own[0] === undefined ? restoreLineageKey(restored) : timelineLineageKey(own[0])
   const source = await readLineage(target, sourceKey, signal).catch(warn)
   const parent = own[0] ?? source?.parent ?? ''
+  const start = { parent, startMs: dateMs(), recoveredMs: recoveredMsOf(created, source) }
   if (claimed.length > 0) {
     const supersedes = [...new Set([...(source?.supersedes ?? []), ...own, ...claimed])].filter(
       isOther,
     )
-    return writeLineage(
-      target,
-      key,
-      { parent, supersedes, contests: [], startMs: dateMs() },
-      signal,
-    )
+    return writeLineage(target, key, { ...start, supersedes, contests: [] }, signal)
   }
   // Any other timeline comes from an old or copied data directory.
   if (!isRestore && !isForced) {
-    return writeLineage(target, key, { parent, supersedes: [], startMs: dateMs() }, signal)
+    return writeLineage(target, key, { ...start, supersedes: [] }, signal)
   }
   const earlier = [...(source?.supersedes ?? (isRestore ? listed : [])), ...own].filter(isOther)
   if (earlier.length === 0) return
@@ -82,8 +81,18 @@ export async function recordLineage(
   // A reader of 0.10.0 asks for a choice only if the current timeline is listed.
   const current = isRestore && !isAutomatic ? await readCurrent(target, signal) : undefined
   const supersedes = [...new Set([...earlier, current?.timeline ?? next])].filter(isOther)
-  const lineage = { parent, supersedes, contests: isAutomatic ? [] : supersedes, startMs: dateMs() }
+  const lineage = { ...start, supersedes, contests: isAutomatic ? [] : supersedes }
   await writeLineage(target, key, lineage, signal)
+}
+
+/** A fork is dated as its seed starts. A restore may be prepared long before, so it counts only once a write has followed. */
+function recoveredMsOf(
+  { ancestry, lastWriteMs }: NewTimeline,
+  source: TimelineLineage | undefined,
+): number | undefined {
+  const { recoveredMs = 0 } = source ?? {}
+  const forkMs = ancestry?.at(-1)?.dateMs ?? 0
+  return Math.max(forkMs, lastWriteMs >= recoveredMs ? recoveredMs : 0) || undefined
 }
 
 /** A timeline holds one history, so each fork begins another. */

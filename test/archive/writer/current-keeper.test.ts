@@ -24,8 +24,15 @@ const { signal } = new AbortController()
 const atHour = (hour: number) => ({ kind: 'time' as const, timeMs: hour * hourMs })
 const urlOf = (host: string) => `http://${host}:2380`
 
+function forkAt(hour: number) {
+  const parent = { clusterId: 1n, origins: [], memberIds: [], end: position(3) }
+  return { id: id('f'), dateMs: hour * hourMs, revision: 4, parent, givenUp: [], replaces: [] }
+}
+
 class Archive extends SampleArchive {
   locate = () => 's3://bucket'
+  /** When the next cluster was restored, and when its data was last recovered. */
+  hours: { restored?: number; forked?: number } = {}
 
   /** Adds a timeline of two hours, and returns the check of its writer. */
   async begin(timeline: string, hour: number, how = 'empty', hosts = 'a', hasBase = true) {
@@ -37,16 +44,19 @@ class Archive extends SampleArchive {
       peerUrls: [urlOf(name)],
       isLearner: false,
     }))
+    const { restored = hour, forked } = this.hours
     const created = {
+      ancestry: forked === undefined ? [] : [forkAt(forked)],
       next: id(timeline),
       existing: ['forced', 'copied'].includes(how) ? [{ timeline: id('1') }] : [],
       listed: new Set(timelines.map((each) => each.id)),
       restored: { clusterId: 1n, revision: how === 'empty' ? 0 : hour },
       isForced: how === 'forced',
+      lastWriteMs: this.position(hour).timeMs,
     }
     if (how === 'automatic' || how === 'manual') {
       const options = { target: this, isAutomatic: how === 'automatic' }
-      await recordParent(options, catalogue, timelines.at(-1), created.restored)
+      await recordParent(options, catalogue, timelines.at(-1), created.restored, restored * hourMs)
     }
     await recordLineage({ target: this, dateMs: () => hour * hourMs }, created, signal)
     const { key, bytes } = encodeMemberList(
@@ -105,6 +115,46 @@ test.each(['a', 'b'])('an automatic restore on %s becomes current', async (host)
   expect([await second(), await archive.found()]).toEqual([undefined, '2'])
   expect(await archive.restore(atHour(15))).toBe('[10] 11 12')
   expect(await archive.restore(atHour(5))).toBe('[1] 2 3')
+})
+
+/** The first cluster ends at hour 3. The second reaches the archive only at hour 10. */
+async function withLateWriter(how: string, hours: Archive['hours'], lastWriteHour = 8) {
+  const archive = new Archive()
+  await archive.begin('1', 1)
+  archive.hours = hours
+  archive.wrongHours = { 10: lastWriteHour }
+  await archive.begin('2', 10, how)
+  await writeCurrent(archive, { timeline: id('2'), passedOver: [id('1')] })
+  return archive
+}
+
+test.each([
+  ['forced', { forked: 6 }],
+  ['automatic', { restored: 6 }],
+  ['automatic', { restored: 6, forked: 0.5 }],
+  ['manual', { restored: 6 }],
+  ['manual', { restored: 4, forked: 6 }],
+])('a cluster from %s data has the times before its first snapshot: %j', async (how, hours) => {
+  const archive = await withLateWriter(how, hours)
+  expect(await archive.restore(atHour(9))).toBe('[10] 11 12')
+  await expect(archive.restore(atHour(7))).rejects.toMatchObject({ code: 'time-not-recorded' })
+  expect(await archive.restore(atHour(7), '1')).toBe('[1] 2 3')
+  expect(await archive.restore(atHour(5))).toBe('[1] 2 3')
+})
+
+test.each([0.5, 2])(
+  'a recovery dated hour %d takes no time from a timeline that went on',
+  async (forked) => {
+    const archive = await withLateWriter('forced', { forked })
+    for (const hour of [2.5, 5]) expect(await archive.restore(atHour(hour))).toBe('[1] 2 3')
+  },
+)
+
+test('without a write, a recovery takes the times after it, but a prepared restore does not', async () => {
+  const recovered = await withLateWriter('forced', { forked: 6 }, 2)
+  expect(await recovered.restore(atHour(7))).toBe('[10] 11 12')
+  const restored = await withLateWriter('manual', { restored: 6 }, 2)
+  expect(await restored.restore(atHour(7))).toBe('[1] 2 3')
 })
 
 const others = ['empty', 'copied', 'forced', 'manual', 'unrecorded']

@@ -53,8 +53,20 @@ function earliestStartMs(timeline: Timeline, all: readonly Timeline[]): number {
     .filter(({ timeMs }) => timeMs > afterMs)
     .reduce(
       (least, { timeMs }) => Math.min(least, timeMs),
-      Math.min(startMsOf(timeline), recordedMs),
+      Math.min(startMsOf(timeline), recordedMs, takeoverMs(timeline, all)),
     )
+}
+
+/**
+ * When a recovery or restore put the timeline's cluster in the place of its origins. A date at which one of
+ * them was still active proves nothing: it may be inherited with the data, or come from a wrong clock.
+ */
+function takeoverMs(timeline: Timeline, all: readonly Timeline[]): number {
+  const { recoveredMs = Infinity } = timeline.lineage ?? {}
+  const [, ...origins] = originsOf(timeline)
+  const wasActive = (each: Timeline) =>
+    origins.includes(unforkedId(each)) && lastActiveMs(each) >= recoveredMs
+  return all.some(wasActive) ? Infinity : recoveredMs
 }
 
 /** A cluster that was never written to has no keys to lose. */

@@ -14,8 +14,13 @@ export interface TimelineLineage {
   readonly supersedes: readonly string[]
   /** The timelines that it may be a mere copy of, and so does not replace. Absent in format 1. */
   readonly contests?: readonly string[] | undefined
-  /** When it began, which its snapshots no longer show after retention. Absent in format 1, and in what a restore leaves. */
+  /** When its first writer began it, which its snapshots no longer show after retention. Absent in format 1, and in what a restore leaves. */
   readonly startMs?: number | undefined
+  /**
+   * When its cluster's data was last recovered or restored. The cluster serves from then on, even while it
+   * cannot write to the archive. Releases before 0.11.0 omit and ignore it.
+   */
+  readonly recoveredMs?: number | undefined
 }
 
 /** What every member of a restored cluster knows about its start. */
@@ -29,6 +34,7 @@ const lineageSchema = v.object({
   supersedes: v.array(v.string()),
   contests: v.optional(v.array(v.string())),
   startMs: v.optional(v.number()),
+  recoveredMs: v.optional(v.number()),
 })
 
 /** Keeps the header within {@link maxManifestHeaderBytes}. */
@@ -55,7 +61,7 @@ export async function listRestores(target: Target, signal?: AbortSignal): Promis
 export function writeLineage(
   target: Target,
   key: string,
-  { parent, supersedes, contests, startMs }: TimelineLineage,
+  { parent, supersedes, contests, startMs, recoveredMs }: TimelineLineage,
   signal?: AbortSignal,
 ): Promise<void> {
   const header = {
@@ -63,6 +69,7 @@ export function writeLineage(
     supersedes: supersedes.slice(-maxListedTimelines),
     contests: contests?.slice(-maxListedTimelines),
     startMs,
+    recoveredMs,
   }
   return writeRecord(target, 'archiveLineage', key, header, signal)
 }

@@ -86,7 +86,7 @@ export async function restoreFromFile(
       periods.some(({ bases }) => bases.some(({ snapshot }) => snapshot === name)),
     )
     const unrecorded = parent
-      ? await recordParent({ target, recordIn }, catalogue, parent, restored)
+      ? await recordParent({ target, recordIn }, catalogue, parent, restored, clock.dateMs())
       : []
     return {
       ...restored,

@@ -28,10 +28,11 @@ export async function recordParent(
   catalogue: Catalogue,
   parent: Timeline,
   restored: Restored,
+  recoveredMs: number,
 ): Promise<string[]> {
   const target = recordIn(source, parent)
   if (target === undefined) return []
-  const lineage = lineageFrom(catalogue, parent)
+  const lineage = { ...lineageFrom(catalogue, parent), recoveredMs }
   const contests = isAutomatic ? [] : lineage.supersedes
   try {
     await writeLineage(target, restoreLineageKey(restored), { ...lineage, contests }, signal)
