@@ -26,7 +26,7 @@ export class Site {
   /** The members in every configuration from now on. */
   names = ['a', 'b', 'c']
 
-  protected constructor(
+  constructor(
     readonly cluster: SimulatedCluster,
     readonly flags: readonly string[],
   ) {}

@@ -133,6 +133,8 @@ export type BackupFacts = {
   readonly candidates?: readonly { readonly id: string; readonly end: Position }[]
   /** Whether any snapshot was saved with topic records. */
   readonly hasRecords?: boolean
+  /** How far an `unusable` backup goes, if it is intact and lacks only its first snapshot. */
+  readonly withoutBase?: History | undefined
   /** Set if the cluster has moved to another archive. */
   readonly abandoned?: Abandonment | undefined
   /** The newest snapshot that is not part of the continuous backup. */

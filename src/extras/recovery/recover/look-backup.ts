@@ -85,9 +85,14 @@ export async function lookAtBackup(
     }
     if (unmounted !== undefined) throw unmounted
     if (!isUsed) return { ...found, kind: 'empty' }
+    const memberIds = found.members.map(({ id }) => id)
+    const begun = awaitingFirstBase(catalogue)
+    if (begun !== undefined) {
+      const history = await historyOf(target, begun, begun.end, signal)
+      found = { ...found, withoutBase: { ...history, memberIds } }
+    }
     const { timeline, through: end } = planRestore(catalogue, { kind: 'latest' })
     if (timeline.unreadable !== undefined) throw timeline.unreadable
-    const memberIds = found.members.map(({ id }) => id)
     const history = { ...(await historyOf(target, timeline, end, signal)), memberIds }
     const abandoned = await findAbandonment(target, timeline, signal)
     return { ...found, kind: 'data', abandoned, history, timeline: timeline.id }
@@ -99,6 +104,14 @@ export async function lookAtBackup(
       : 'unusable'
     return { ...found, kind, problem: messageOf(error) }
   }
+}
+
+/** A snapshot needs a quorum, so a cluster that loses it early leaves a timeline with nothing but segments. */
+function awaitingFirstBase({ timelines, problems }: Catalogue): Timeline | undefined {
+  const [only] = timelines
+  if (only === undefined || timelines.length > 1 || problems.length > 0) return undefined
+  const isIntact = only.unreadable === undefined && only.clusterId !== ''
+  return isIntact && only.periods.length === 0 && !only.isMarked ? only : undefined
 }
 
 export async function historyOf(
