@@ -235,6 +235,18 @@ test('a member of the replaced cluster has no quorum with the seed', () => {
   expect(decide({}, { peers: [seed(), old] }).plan.action).toBe('join')
 })
 
+test('the writes of a seed that has yet to admit members keep nobody from joining it', () => {
+  const beside = (isStarting: boolean, given: Case = {}) => {
+    const seed = { fork: fork(), isNamed: false, isStarting, term: 2 }
+    const offer = { name: 'b', peerUrls: [urlOf('b')], history: history(), seed }
+    const peers = [{ kind: 'offer', name: 'b', url: urlOf('b'), offer }]
+    return decide({ local: 'empty', backup: 'old', hasLiveWriter: 'yes', ...given }, { peers }).plan
+  }
+  expect(beside(true)).toMatchObject({ action: 'join', isRunning: false })
+  expect(beside(true, { from: 'backup' }).action).toBe('reject')
+  expect(beside(false).reason).toContain('still writes')
+})
+
 test('a member that has moved and lost its data is not sent to itself', () => {
   const offers = [{ name: 'a', peerUrls: [urlOf('a')], history: history(at(20)) }]
   const backup = { ...own('o', history()), offers }
