@@ -62,6 +62,8 @@ test('a cluster from init survives the loss of its quorum, and then of all volum
   for (const name of ['a', 'b', 'c']) await start(name)
   await statusWith(/no problems/)
   await write('first')
+  // A quorum of b and c could have committed the last write without the survivor.
+  await expectEveryKey('a')
 
   await crash('b', 'c')
   await run('rm -r b/data c/data')
