@@ -65,6 +65,8 @@ const storedFormats = {
   archiveRecords: { name: 'record segment', introducedIn: { 1: '0.9.0' } },
   /** A timeline's parent. Earlier releases ignore the file. */
   archiveLineage: { name: 'timeline lineage', introducedIn: { 1: '0.5.0', 2: '0.6.0' } },
+  /** The optional field `recoveredMs` in a lineage. Without it, a timeline counts from its first writer's start. */
+  recoveryDate: { name: 'recovery date', introducedIn: { 1: '0.11.0' } },
   /** The cluster's members after a change. Earlier releases ignore the file. */
   archiveMembers: { name: 'member list', introducedIn: { 1: '0.6.0' } },
   /** Names the timeline that a restore loads. Earlier releases ignore the file. */

@@ -2,9 +2,15 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { decodeRun, readCurrent } from '../../src/archive/format/index.js'
+import {
+  decodeRun,
+  readCurrent,
+  readLineage,
+  timelineLineageKey,
+} from '../../src/archive/format/index.js'
 import { openTarget } from '../../src/archive/target/index.js'
 import { placeIdOf, placeOf } from '../../src/extras/backup/place.js'
+import { startDateMs } from '../sim/world/environment.js'
 import { clusterFlags, configurationOf } from '../sim/world/machine.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { engineNames } from '../support/member-process.js'
@@ -56,6 +62,16 @@ test("a recorded run still has its member's place", async () => {
   unpackFixture('archive-fields-0.11.0', 'level', folder.path)
   const place = placeOf(configurationOf(clusterFlags('a', ['a'])))
   expect(placesIn(`${folder.path}/open`)).toEqual([placeIdOf(place)])
+})
+
+test('a recorded lineage still dates its restore before its first writer', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('archive-fields-0.11.0', 'level', folder.path)
+  const target = await openTarget(`${folder.path}/restored`)
+  const { timeline } = await readCurrent(target)
+  const { recoveredMs, startMs } = await readLineage(target, timelineLineageKey(timeline))
+  expect(recoveredMs).toBeGreaterThan(startDateMs)
+  expect(recoveredMs).toBeLessThanOrEqual(startMs)
 })
 
 test('an earlier archive has neither field', async () => {

@@ -27,7 +27,7 @@ test.each(previous)('$version verifies an archive of 0.11.0', async ({ commit })
   unpackFixture('archive-fields-0.11.0', 'level', folder.path)
   const command = (line: string) =>
     run(folder.path, process.execPath, entryPoint, ...line.split(' '))
-  for (const archive of ['open', 'declined']) {
+  for (const archive of ['open', 'declined', 'restored']) {
     expect(await command(`snapshot list ${archive} --verify`)).not.toContain('damaged')
     expect(await command(`export key --from ${archive}`)).toContain('value')
   }
