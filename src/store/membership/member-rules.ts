@@ -11,6 +11,10 @@ import type { MemberInfo } from './members.js'
 /** What a readmitted learner replaces. No member has this ID, so every release promotes the learner. */
 export const removedMemberId = 2n ** 64n - 1n
 
+export function isReadmitted({ replaces }: MemberInfo): boolean {
+  return replaces === removedMemberId
+}
+
 /** The leader's view of the cluster, used to validate a membership change. */
 export interface ClusterCondition {
   readonly members: readonly MemberInfo[]

@@ -17,6 +17,16 @@ function remove({ cluster }: Site, id: bigint) {
   return cluster.complete(cluster.store('a').cluster.removeMember({ id }))
 }
 
+function formerId({ cluster }: Site, name: string): bigint {
+  const { awaited } = decodeAncestry(cluster.store('a').recorded.ancestry).at(-1)
+  return awaited.members.find((each) => each.name === name).id
+}
+
+function learnerIds({ cluster }: Site): bigint[] {
+  const members = cluster.store('a').cluster.members.list()
+  return members.filter(({ isLearner }) => isLearner).map(({ id }) => id)
+}
+
 /** Sends the request of a joining member, as if `recover` had not objected. */
 function askToJoin({ cluster }: Site, name: string, host = name, replaces = name) {
   const request = { name, replaces, peerUrls: [peerUrlOf(host)], mayBeRemoved: true }
@@ -62,11 +72,35 @@ test('an awaited member may have a new address, unless only that authenticates i
 
 test('a member that is removed while the recovery waits for it stays out', async () => {
   const site = await seeded()
-  const { awaited } = decodeAncestry(site.cluster.store('a').recorded.ancestry).at(-1)
-  await remove(site, awaited.members.find(({ name }) => name === 'c').id)
+  await remove(site, formerId(site, 'c'))
   await expectShutOut(site, 'c')
   await site.join('b')
   await site.expectVoters(['a', 'b'])
+})
+
+test.for(['former', 'new'])(
+  'a returning member that is removed by its %s ID stays out',
+  async (which) => {
+    const site = await seeded()
+    const other = await askToJoin(site, 'b')
+    const { joiningId } = await askToJoin(site, 'c')
+    await remove(site, which === 'new' ? joiningId : formerId(site, 'c'))
+    expect(learnerIds(site)).toEqual([other.joiningId])
+    await expectShutOut(site, 'c')
+    await site.cluster.complete(
+      site.cluster.store('a').cluster.addMember({ peerUrls: [peerUrlOf('c')], isLearner: true }),
+    )
+  },
+)
+
+test("a learner that the operator has added at a former member's address outlasts its removal", async () => {
+  const site = await seeded()
+  const { cluster } = site
+  const { member } = await cluster.complete(
+    cluster.store('a').cluster.addMember({ peerUrls: [peerUrlOf('c')], isLearner: true }),
+  )
+  await remove(site, formerId(site, 'c'))
+  expect(learnerIds(site)).toEqual([member.id])
 })
 
 test('a member that was removed after the restored point stays out', async () => {

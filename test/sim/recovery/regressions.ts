@@ -176,4 +176,10 @@ export const regressions = [
     steps:
       '3 backup topics programs: heal, shrink a, wipe b, backup-expire 64, old-disk b, race, backup-lose 11, partition b, kill c, old-disk c, recover b to, start c',
   },
+  {
+    fault: 'the removal of an awaited member leaves the learner as which it is returning',
+    seed: 79100216,
+    steps:
+      '3 auto users programs: save, old-access b local, kill c, restrict, blackout, old-access c local, wipe c, race, race, shrink a, restrict, blackout, recover c any, restrict, old-access c any, wait',
+  },
 ]

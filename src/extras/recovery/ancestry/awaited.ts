@@ -8,6 +8,7 @@ import type {
   Offer,
 } from '../../../archive/format/index.js'
 import { isAt } from '../../../base/network/peer-address.js'
+import { isReadmitted, type MemberInfo } from '../../../store/index.js'
 import { covers } from './compare.js'
 
 export function votersOf(members: readonly ArchivedMember[]): ArchivedMember[] {
@@ -55,13 +56,29 @@ export function withReturned(fork: Fork, current: readonly ArchivedMember[]): Fo
 }
 
 /** Notes the operator's removal of a member, or of one that the recovery waits for. */
-export function withRemoved(fork: Fork, current: readonly ArchivedMember[], id: bigint): Fork {
+export function withRemoved(fork: Fork, current: readonly MemberInfo[], id: bigint): Fork {
   const member = current.find((each) => each.id === id)
   if (member === undefined) return withDismissed(fork, id)
   const noted = withReturned(fork, current)
   // One that is removed before its promotion must not stay awaited, or it could join again.
-  const former = absentMembers(noted).find(({ name }) => name !== '' && name === member.name)
+  const former = absentMembers(noted).find((each) => standsFor(member, each))
   return former ? withDismissed(noted, former.id) : noted
+}
+
+/** The learner that has joined unattended because the recovery waited for the member with this ID. */
+export function returningLearner(
+  { awaited }: Fork,
+  current: readonly MemberInfo[],
+  id: bigint,
+): MemberInfo | undefined {
+  const former = awaited?.members.find((each) => each.id === id && each.successorId === undefined)
+  return former && current.find((each) => isReadmitted(each) && standsFor(each, former))
+}
+
+/** A learner has no name until it has caught up. One from `member add` may be any machine. */
+function standsFor(member: MemberInfo, former: AwaitedMember): boolean {
+  if (member.name !== '') return member.name === former.name
+  return isReadmitted(member) && isAt(former, member.peerUrls)
 }
 
 /** Records the operator's confirmation that the cluster goes on without a member and its writes. */

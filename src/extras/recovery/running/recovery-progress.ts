@@ -20,6 +20,7 @@ import type { MemberInfo, ReplicatedStore } from '../../../store/index.js'
 import {
   absentMembers,
   mayGetReports,
+  returningLearner,
   strandedMembers,
   votersOf,
   withRemoved,
@@ -46,8 +47,12 @@ export class RecoveryProgress {
       const offer = decodeOffer(text)
       if (offer) await this.#record([offer], undefined)
     }
-    store.cluster.amendAtRemoval((text, members, id) =>
-      this.#amended(text, (fork) => withRemoved(fork, members, id)),
+    store.cluster.amendAtRemoval(
+      (text, members, id) => this.#amended(text, (fork) => withRemoved(fork, members, id)),
+      (id) => {
+        const fork = this.#fork
+        return fork && returningLearner(fork, store.cluster.members.list(), id)?.id
+      },
     )
     const returns = new Job('noting the members that return after a recovery', {
       clock: startup.environment.clock,
