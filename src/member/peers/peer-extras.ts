@@ -5,6 +5,8 @@ import type { IdentifiedStartup } from '../startup.js'
 export interface JoinRequest extends PeerClusterRequest {
   /** The common name of the caller's verified certificate. */
   readonly certificateName: string | undefined
+  /** Whether the cluster that is asked began with restored data. */
+  readonly isClusterRestored: boolean
 }
 
 /** What recovery adds to a member's responses to its peers. */

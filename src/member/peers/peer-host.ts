@@ -115,7 +115,11 @@ export class PeerHost {
         !members.mayBeRemoved(from) &&
         (identityGate.accepts(from, directoryId) || groupId === processGroupId),
       describeCluster: (request, certificateName) =>
-        this.#describe({ ...request, certificateName }),
+        this.#describe({
+          ...request,
+          certificateName,
+          isClusterRestored: this.directory.isRestored,
+        }),
     })
     const transport = this.#network.transport(processGroupId)
     this.requests = new PeerRequests({ transport, identityGate, dateMs: clock.dateMs })

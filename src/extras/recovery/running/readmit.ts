@@ -33,7 +33,7 @@ export async function readmit(
     const isAdmitted =
       acceptsAnonymousPeers(configuration) && store.auth.status(asProgram).enabled
         ? roster.expected.some((each) => peerUrls.every((url) => each.peerUrls.includes(url)))
-        : isAmong(roster.expected, request) || hasLostNobody(store, roster)
+        : isAmong(roster.expected, request) || hasLostNobody(roster, request)
     if (isAdmitted) return store.cluster.readmitMember(peerUrls, membershipId)
     throw new MetastoreError(
       'permission-denied',
@@ -51,7 +51,7 @@ export async function requireNotRemoved(
   const roster = await readRoster(store)
   rejectDeparted(roster, request)
   const isKnown = isAmong(roster.expected, request) || request.certificateName === request.replaces
-  if (isKnown || namesEveryRemoval(store, roster)) return
+  if (isKnown || namesEveryRemoval(roster, request)) return
   throw new MetastoreError(
     'permission-denied',
     "the cluster cannot tell this machine from a removed one, because it has no member's name or peer URL",
@@ -75,11 +75,11 @@ function rejectDeparted({ departed, expected }: Roster, request: JoinRequest): v
 }
 
 /** Then an unknown machine can only be a new one, as from `cert member`. */
-function hasLostNobody(store: ReplicatedStore, roster: Roster): boolean {
-  return roster.departed.length === 0 && namesEveryRemoval(store, roster)
+function hasLostNobody(roster: Roster, request: JoinRequest): boolean {
+  return roster.departed.length === 0 && namesEveryRemoval(roster, request)
 }
 
 /** A restore drops the records of removed members. Each recovery leaves a nameless one, as does a removal by 0.10.0. */
-function namesEveryRemoval({ recorded }: ReplicatedStore, { departed }: Roster): boolean {
-  return departed.every(({ name }) => name !== '') && !recorded.bootstrap?.restoredHash
+function namesEveryRemoval({ departed }: Roster, { isClusterRestored }: JoinRequest): boolean {
+  return departed.every(({ name }) => name !== '') && !isClusterRestored
 }
