@@ -182,4 +182,9 @@ export const regressions = [
     steps:
       '3 auto users programs: save, old-access b local, kill c, restrict, blackout, old-access c local, wipe c, race, race, shrink a, restrict, blackout, recover c any, restrict, old-access c any, wait',
   },
+  {
+    fault: 'a removed machine replaces a member of a cluster that was restored as a single member',
+    seed: 79100155,
+    steps: '5 backup auto: blackout, recover d backup, lose-idle, shrink a',
+  },
 ]
