@@ -6,6 +6,7 @@ import {
   bracketSecrets,
   commentedSecrets,
   doubleQuoted,
+  labelledSecrets,
   settingSecrets,
   xmlSecrets,
 } from './secrets/fields.js'
@@ -71,7 +72,7 @@ function secretsInText(key: string, value: string, depth: number): Span[] {
   })
   const text = isJson ? unescaped : value
   const found = [
-    ...(isJson ? [] : settingSecrets(value)),
+    ...(isJson ? [] : [...settingSecrets(value), ...labelledSecrets(value)]),
     ...commentedSecrets(value),
     ...bracketSecrets(key, value),
     ...xmlSecrets(text),

@@ -160,14 +160,14 @@ describe('maskSecrets', () => {
   })
 
   // Quadratic work on any of these takes longer than the test's timeout.
-  it.each(['<password>', '://a:', '--token,', '{token:', 'token=[\n', ' \n', 'eyJ', '"\\'])(
-    'scans many repeats of %j',
-    (unit) => {
-      expect(maskSecrets('a', `token=x\nb ${unit.repeat(300_000 / unit.length)}`)).toMatch(
-        /^token=\*{8}\nb/,
-      )
-    },
-  )
+  it.each([
+    ...['<password>', '://a:', '--token,', '{token:', 'token=[\n', ' \n', 'eyJ', '"\\'],
+    ...['://a:1/', '--token -a ', '\n# machine a', 'machine a login ', '\nvalue: [\nname: token'],
+  ])('scans many repeats of %j', (unit) => {
+    expect(maskSecrets('a', `token=x\nb ${unit.repeat(300_000 / unit.length)}`)).toMatch(
+      /^token=\*{8}\nb/,
+    )
+  })
 
   it('marks only the secrets that changed in a diff', () => {
     const [before, after] = ['{"pass":1,"token":2}', '{"pass":1,"token":3}']

@@ -130,12 +130,14 @@ function settingEnd(text: string, start: number, indent: number): number {
   }
 }
 
+function lineFrom(text: string, start: number): string {
+  return /^.*/.exec(text.slice(start, start + maxNameLength))?.[0] ?? ''
+}
+
 /** Finds `name = value` and `name: value` lines, under their section or parent. */
 export function* settingSecrets(text: string): Generator<Span> {
   const parents: { readonly indent: number; readonly name: string }[] = []
   let [end, section] = [0, '']
-  /** What a `name: DB_PASS` line calls the `value:` line after it. */
-  let label = ''
   for (const { 0: head, 1: margin = '', 2: field, 3: title = '', index } of text.matchAll(
     settings,
   )) {
@@ -148,13 +150,58 @@ export function* settingSecrets(text: string): Generator<Span> {
     while ((parents.at(-1)?.indent ?? -1) >= indent) parents.pop()
     // In a list, `key` names the entry.
     const parent = margin.includes('-') ? '' : (parents.at(-1)?.name ?? section)
-    const name = field === 'value' && label !== '' ? label : `${parent}/${field}`
-    const line = /^.*/.exec(text.slice(start, start + maxNameLength))?.[0] ?? ''
-    label = field === 'name' || field === 'key' ? line : ''
-    if (line === '' && head.includes(':')) parents.push({ indent, name: field })
+    const name = `${parent}/${field}`
+    if (lineFrom(text, start) === '' && head.includes(':')) parents.push({ indent, name: field })
     if (!namesSecret(name, text, start)) continue
     end = settingEnd(text, start, indent)
     if (end > start) yield { start, end, name }
+  }
+}
+
+/** The lines of a list item, mapping or section that have the same indentation. */
+interface Entry {
+  readonly indent: number
+  label?: string
+  /** Without an end until the entry's next field. */
+  value?: { readonly start: number; end?: number }
+}
+
+/** Returns the entry of a line. Less indentation closes entries, and a dash starts a new one. */
+function entryOf(open: Entry[], margin: string): Entry {
+  const indent = margin.length
+  const deepest = margin.includes('-') ? indent - 1 : indent
+  while ((open.at(-1)?.indent ?? -2) > deepest) open.pop()
+  const last = open.at(-1)
+  const entry = last?.indent === indent ? last : { indent }
+  if (entry !== last) open.push(entry)
+  return entry
+}
+
+/** `trimEnd` would also take the byte 0xa0 from a character in a byte string. */
+function endBefore(text: string, line: number): number {
+  let end = line
+  while (/[ \t\r\n]/.test(text.charAt(end - 1))) end--
+  return end
+}
+
+/** Finds the `value:` line that a `name: DB_PASS` line labels, before or after it. */
+export function* labelledSecrets(text: string): Generator<Span> {
+  if (!text.includes('value')) return
+  const open: Entry[] = []
+  let end = 0
+  for (const { 0: head, 1: margin = '', 2: field, index } of text.matchAll(settings)) {
+    if (index < end) continue
+    if (field === undefined) open.length = 0
+    const [start, entry] = [index + head.length, entryOf(open, margin)]
+    if (entry.value) entry.value.end ??= endBefore(text, index)
+    if (field === 'value') entry.value = { start }
+    else if (field === 'name' || field === 'key') entry.label = lineFrom(text, start)
+    const { label, value } = entry
+    if (label === undefined || value === undefined) continue
+    open.pop()
+    if (!namesSecret(label, text, value.start)) continue
+    end = value.end ?? settingEnd(text, start, entry.indent)
+    if (end > value.start) yield { start: value.start, end, name: label }
   }
 }
 

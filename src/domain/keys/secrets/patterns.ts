@@ -4,10 +4,13 @@ import { namesSecret } from './names.js'
 import type { Span } from './span.js'
 
 const parameterNames = /(?<=[?&;,"' \t=>(])([\w.-]{1,200})=(?!=)/g
-/** The next argument follows a space, a comma or a YAML list's dash, and is no flag or shell operator. */
+/** The next argument follows a space, a comma or a YAML list's dash, and is no long flag or shell operator. */
 const flagNames =
-  /(?<![^\s"'[,=])--?([a-z][\w.-]{0,200})(["']?,\s*|["']?\r?\n[ \t]*- +|[ \t]+(?:\\\r?\n[ \t]*)?)(?!["']?-|[\s|&<>\\])/gi
+  /(?<![^\s"'[,=])--?([a-z][\w.-]{0,200})(["']?,\s*|["']?\r?\n[ \t]*- +|[ \t]+(?:\\\r?\n[ \t]*)?)(?!["']?-(?:[-\s"',\]]|$)|[\s|&<>\\])/gi
 const plainFlags = /^(?:no|ask|prompt|show|mask)-|[-_.](?:file|path|dir|stdin|env|name)$/i
+/** Only these surely take a value. Any other may be a switch, as in `--use-token -v`. */
+const valueFlags =
+  /^--(?!(?:use|with|require|generate|rotate|reset)-)[\w.-]*(?:pass(?:word|wd|phrase)?|secret|token|key)(?![\w.-])/i
 const quotedArgument = String.raw`"(?:[^"\\\r\n]|\\.){0,4000}"|'[^'\r\n]{0,4000}'`
 const argumentValues = {
   word: new RegExp(String.raw`${quotedArgument}|[^ \t\r\n]{1,4000}`, 'y'),
@@ -31,6 +34,9 @@ const oraclePasswords = /jdbc:oracle:\w{1,10}:[\w$#]{1,200}\/(\S{1,200})@/dg
 /** A password with a slash. Digits before the slash are a port, as in `https://host:8443/@ada`. */
 const slashedPasswords =
   /:\/\/[^ \t\r\n/:"[]*:(?!(?:\d{1,5}|\$\{?\w{1,200}\}?)[/,;?#]|(?<=\/[A-Z]:)[/\\])((?:(?!:\/\/)[^ \t\r\n"@]){1,1000})@/dg
+/** Digits start a password after all, if they are no usual port, the name is no domain and a host follows. */
+const numberedPasswords =
+  /:\/\/(?!localhost:)[\w-]{1,200}:(?!(?:2[12]|80|443|[3-7]0\d\d|[89]\d{3})\/)(\d\d?\/[^ \t\r\n"@?#,]{1,200}|\d{3,5}\/[^ \t\r\n"@?#,/]{1,200})(?<!\/)@(?!latest\b|sha\d+:|v\d)(?:[a-z[]|\d{1,3}(?:\.\d{1,3}){3})/dgi
 /** A database's path has no "@", so the password extends to the last one before any parameter. */
 const databasePasswords =
   /(?:postgres(?:ql)?|mysql|mariadb|mongodb|rediss?|amqps?)(?:\+\w{1,20})?:\/\/[^ \t\r\n/:"[]*:((?:(?!:\/\/|[?;&]\w{1,40}=)[^ \t\r\n"]){1,1000})@/dgi
@@ -45,8 +51,22 @@ const programPasswords =
 /** redis.conf and .properties can separate a name from its value with a space. */
 const spacedPasswords =
   /^[ \t]*(?:requirepass|masterauth|[\w.-]{1,200}\.password)[ \t]+([^\s=:].*)/dgm
+const netrcGap = String.raw`[ \t\r\n]+(?:#[^\n]{0,200}\n[ \t\r\n]*){0,9}`
+const netrcValue = String.raw`[ \t\r\n]+[^ \t\r\n]{1,255}`
+const netrcField = `${netrcGap}(?:login|account|port)${netrcValue}`
+/** Prose has these words too, so an entry needs a login or starts a line, and no other word follows. */
+const netrcPasswords = new RegExp(
+  [
+    String.raw`(?:\bmachine${netrcValue}${netrcField}|(?:^|["'])[ \t]*(?:machine${netrcValue}|default(?=(?:${netrcGap}password${netrcValue})?${netrcField})))`,
+    String.raw`(?:${netrcField}){0,3}${netrcGap}password[ \t]+("(?:[^"\\\r\n]|\\.){1,1000}"|[^ \t\r\n"]+)`,
+    String.raw`(?="|[ \t]*$|[ \t]+(?:[#>|&;]|(?:login|account|port|machine|default|macdef)\b))`,
+  ].join(''),
+  'dgm',
+)
 const secretPatterns = [
   slashedPasswords,
+  numberedPasswords,
+  netrcPasswords,
   databasePasswords,
   headers,
   bearerTokens,
@@ -104,12 +124,23 @@ function* defaultSecrets(text: string): Generator<Span> {
   }
 }
 
+/** Whether the argument at `start` is the next flag, as in `--password -h db`, and no value with a dash. */
+function isNextFlag(text: string, start: number, head: string, separator: string): boolean {
+  const [dashed, letter] = /^["']?-([a-z]?)/i.exec(text.slice(start, start + 3)) ?? []
+  if (dashed === undefined) return false
+  if (!valueFlags.test(head)) return true
+  const end = start + dashed.length
+  const operand = text.slice(end + separator.length, end + separator.length + 2)
+  return letter !== '' && text.startsWith(separator, end) && /^["']?[\w./$]/.test(operand)
+}
+
 /** Finds the argument after a flag such as `--password`, in a command line or an array. */
 function* argumentSecrets(text: string, isJson: boolean): Generator<Span> {
   let end = 0
   for (const { 0: head, 1: name = '', 2: separator = '', index } of text.matchAll(flagNames)) {
     const start = index + head.length
     if (index < end || plainFlags.test(name) || !namesSecret(name, text, start)) continue
+    if (isNextFlag(text, start, head, separator)) continue
     const isItem = separator.includes(',')
     let value = isJson ? argumentValues.inJson : argumentValues.word
     if (isItem) value = argumentValues.item

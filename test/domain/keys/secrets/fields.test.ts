@@ -17,6 +17,11 @@ it.each([
   '; password = §\n// token: §',
   '"db"."password" = §',
   'app.tokens[0]=§',
+  'env:\n  - value: §\n    name: DB_PASS\n  - value: db\n    name: HOST',
+  '- value: §\r\n  type: text\r\n\r\n  name: DB_PASS\r\n- name: HOST\r\n  value: db',
+  '- name: DB_PASS\n  type: text\n  value: §',
+  '-\n  value: §\n  name: DB_PASS\n-\n  value: db\n  name: HOST',
+  '[[env]]\nvalue = §\nname = "DB_PASS"',
 ])('masks the secret in %j', (shape) => {
   expect(maskSecrets('a', shape.replaceAll('§', 'tulip41'))).toBe(shape.replaceAll('§', '********'))
 })
@@ -27,3 +32,18 @@ it.each(['# Set the password: see the manual\nport = 1', '# password:\n# port: 1
     expect(maskSecrets('a', value)).toBeUndefined()
   },
 )
+
+it('masks all lines of a value before its name', () => {
+  expect(maskSecrets('a', '- value: |\n    name: a\n    b\n  name: DB_PASS')).toBe(
+    '- value: ********\n  name: DB_PASS',
+  )
+})
+
+it.each([
+  '- value: db\n- name: DB_PASS',
+  '- name: DB_PASS\n- value: db\n  name: HOST',
+  'a:\n  value: db\nb:\n  name: DB_PASS',
+  '[a]\nvalue = 1\n[b]\nname = "DB_PASS"',
+])('does not pair the fields of different entries in %j', (value) => {
+  expect(maskSecrets('a', value)).toBeUndefined()
+})
