@@ -117,6 +117,24 @@ describe('no password is echoed by', () => {
     expectHidden(err, url)
   })
 
+  test.each([
+    '--listen-client-urls http://127.0.0.1:0?token=hunter',
+    '--initial-cluster default=http://127.0.0.1:1/?to=a@b&token=hunter',
+    '--auth-token hunter',
+    '--auth-token jwt,sign-method=HS256,priv-key=hunter==',
+    '--auth-token jwt,sign-method=HS256,priv-key=hunter',
+    '--auth-token jwt,sign-method=HS256,hunter=',
+    '--listen-client-urls https://127.0.0.1:0 --cert-file -----BEGIN\nhunter --key-file -----BEGIN\nhunter',
+  ])('a member that rejects %j', async (line) => {
+    await using folder = await temporaryFolder('urls')
+    const own = ['--data-dir', folder.path, '--listen-client-urls', 'http://127.0.0.1:0']
+    const flags = line.replace(/(--\w[\w-]*) /g, '$1=').split(' ')
+    const { code, out, err } = await runLine([...own, ...flags], {})
+    expect(code, err).not.toBe(0)
+    expect(err).toMatch(/^metastore: --(?:\w+-)+\w+: /m)
+    expect(out + err).not.toContain('hunter')
+  })
+
   test('the log, if a backup URL was taken for a directory', () => {
     for (const password of passwords) {
       const location = `/srv/${withPassword(password, 'gs:/')}`

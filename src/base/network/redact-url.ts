@@ -1,11 +1,16 @@
 // Keeps the credentials that users write into URLs out of errors, logs and status reports.
 
 /**
- * Replaces the user and password in a URL or a list of URLs, valid or not. A password can contain
- * any delimiter, so everything from the first scheme to the last `@` goes. Call this before the text
- * is split or truncated.
+ * Replaces the user, password and query values in a URL or a list of URLs, valid or not. Call this
+ * before the text is split or truncated.
  */
 export function redactUrl(text: string): string {
+  const rest = withoutUser(text)
+  return rest.includes(':') ? rest.replace(/([?&][\w.-]{1,200}=).+/s, '$1********') : rest
+}
+
+/** A password can contain any delimiter, so everything from the first scheme to the last `@` goes. */
+function withoutUser(text: string): string {
   const at = text.lastIndexOf('@')
   const colon = text.indexOf(':')
   if (colon < 0 || at < colon) return text

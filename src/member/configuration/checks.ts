@@ -70,7 +70,8 @@ export class Checks {
     const text = this.#raw.get(name)?.text ?? defaultText
     const read = readValue(schema, text)
     if ('value' in read) return read.value
-    this.#add(name, `${read.problem}, not ${quote(redactUrl(text))}`)
+    const { mayBeSecret }: Setting<unknown> = settings[name]
+    this.#add(name, mayBeSecret ? read.problem : `${read.problem}, not ${quote(redactUrl(text))}`)
     return fallback()
   }
 

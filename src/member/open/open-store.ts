@@ -244,10 +244,18 @@ async function openJsonWebTokens({
   if (jwt === undefined) return undefined
   const { signMethod, publicKeyPath, privateKeyPath, ttlMs } = jwt
   const { JsonWebTokens } = await import('../../store/auth/json-web-tokens.js')
-  const read = async (path: string | undefined) =>
-    path === undefined ? undefined : disk.readKeyFile(path)
+  const read = async (option: string, path: string | undefined) => {
+    try {
+      return path === undefined ? undefined : await disk.readKeyFile(path)
+    } catch (error) {
+      // The error quotes the path, which may be the key itself.
+      const { code = 'unknown error' } = error as NodeJS.ErrnoException
+      throw new Error(`${option} must be the path of a readable file (${code})`)
+    }
+  }
   try {
-    const [publicKey, privateKey] = [await read(publicKeyPath), await read(privateKeyPath)]
+    const publicKey = await read('pub-key', publicKeyPath)
+    const privateKey = await read('priv-key', privateKeyPath)
     return new JsonWebTokens({ signMethod, publicKey, privateKey, ttlMs, dateMs: clock.dateMs })
   } catch (error) {
     const message = `--auth-token: ${messageOf(error)}`

@@ -239,6 +239,10 @@ function readPem(file: CredentialFile): Buffer {
 }
 
 function readFile(file: CredentialFile, maxBytes = Infinity): Buffer {
+  // The error would quote the whole text, which may be a private key.
+  if (file.path.includes('-----BEGIN')) {
+    throw configurationError(`${file.setting}: must be the path of a file, not its contents`)
+  }
   try {
     const size = statSync(file.path, { throwIfNoEntry: false })?.size ?? 0
     if (size <= maxBytes) return readFileSync(file.path)

@@ -168,23 +168,17 @@ describe('reports the problem and its origin in one line', () => {
     ],
     ['--config-file missing.yaml', '--config-file missing.yaml: cannot be read: no such file'],
     ['--log-outputs a,,b', '--log-outputs: must be stderr, stdout or a file path, not "a,,b"'],
-    ['--auth-token x', '--auth-token: must begin with simple or jwt, not "x"'],
-    [
-      '--auth-token jwt',
-      '--auth-token: must have a sign-method, such as sign-method=RS256, not "jwt"',
-    ],
+    ['--auth-token x', '--auth-token: must begin with simple or jwt'],
+    ['--auth-token jwt', '--auth-token: must have a sign-method, such as sign-method=RS256'],
     [
       '--auth-token jwt,sign-method=ES256,key',
       '--auth-token: must have options of the form name=value, where name is one of sign-method, pub-key, ' +
-        'priv-key, ttl, not "jwt,sign-method=ES256,key"',
+        'priv-key, ttl',
     ],
-    [
-      '--auth-token jwt,ttl=1m,ttl=2m',
-      '--auth-token: must not repeat ttl, not "jwt,ttl=1m,ttl=2m"',
-    ],
+    ['--auth-token jwt,ttl=1m,ttl=2m', '--auth-token: must not repeat ttl'],
     [
       '--auth-token jwt,sign-method=ES256,ttl=5',
-      '--auth-token: must have a ttl such as 5m, 90s or 1h30m, not "jwt,sign-method=ES256,ttl=5"',
+      '--auth-token: must have a ttl such as 5m, 90s or 1h30m',
     ],
     [
       '--enable-log-rotation --log-rotation-config-json {"maxage":"1d"}',

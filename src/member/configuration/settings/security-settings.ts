@@ -108,6 +108,7 @@ export const securitySettings = {
       'Auth token type: "simple", or "jwt,sign-method=RS256,priv-key=<path>" with optional pub-key and ttl',
     defaultText: 'simple',
     schema: authToken(),
+    mayBeSecret: true,
   }),
   'auth-token-ttl': security.setting({
     placeholder: '<seconds>',

@@ -31,6 +31,8 @@ export interface Setting<T, Field = string, Option = EmbeddedOption> extends Nam
   readonly fileNumberUnit?: string
   /** Whether a configuration file may contain a list of values. */
   readonly isList?: boolean
+  /** Whether users may write a secret into the value, so that no error quotes it. */
+  readonly mayBeSecret?: boolean
 }
 
 /** Defines the settings under one heading of the help. */
