@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
@@ -34,14 +35,16 @@ async function setUp(members: string) {
       .finally(() => socket.destroy())
   }
   await run(`init ${members}`)
-  return { run, identity, verdictOn }
+  return { run, read, identity, verdictOn }
 }
 
 test("a browser's CA is valid for the members, and for no other site", async () => {
-  const { run, identity, verdictOn } = await setUp(
+  const { run, read, identity, verdictOn } = await setUp(
     'a=10.0.0.1 b=fd00::1 c=app d=db.test e=e.db.test --san *.pods.test',
   )
-  expect(await run('cert browser ann')).toContain('browser-ca.crt')
+  expect(await run('cert browser ann')).toMatch(/trust the CA in .*browser-ca\.crt/)
+  const serverAuth = '1.3.6.1.5.5.7.3.1'
+  expect(new X509Certificate(read('browser-ca.crt')).keyUsage).toEqual([serverAuth])
   for (const name of 'abcde') expect(await verdictOn(identity(`${name}/server`))).toBe('valid')
   for (const host of ['other.test', 'shop.app', 'x.e.db.test', '10.0.0.2', 'fd00::2']) {
     const other = await issueCertificate({

@@ -477,6 +477,29 @@ test.each([0, 1, 2])(
   },
 )
 
+test("a damaged member's file or plan is not quoted", async () => {
+  await succeed('init a=10.0.0.1')
+  const rejects = async (line: string) => {
+    const { code, err } = await run(line)
+    expect(code, err).not.toBe(0)
+    expect(err).not.toContain('hush')
+    return err
+  }
+  const text = read('a/metastore.yaml')
+  const withToken = (value: string) =>
+    writeFileSync(pathOf('a/metastore.yaml'), text.replace(/(?<=cluster-token: ).*/, value))
+  withToken('"hush')
+  expect(await rejects('cert member b=10.0.0.2')).toContain('invalid YAML')
+  writeFileSync(pathOf('admin/cluster.json'), '{"token": hush}')
+  expect(await rejects('cert client shop')).toContain('not valid JSON')
+  rmSync(pathOf('admin'), { recursive: true })
+  expect(await rejects('cert rotate start')).toContain('invalid YAML')
+  withToken('hush hush')
+  expect(await rejects('cert rotate start')).toContain(
+    'initial-cluster-token is missing or invalid',
+  )
+})
+
 test('admin is not rebuilt from nothing, or from two clusters', async () => {
   expect((await run('cert rotate start')).err).toContain('neither admin/ nor')
   for (const member of ['a=h', 'b=i']) {
