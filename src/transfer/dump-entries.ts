@@ -2,6 +2,7 @@
 // `consul kv export`.
 
 import { quote } from '../base/encoding/quoting.js'
+import type { Position } from '../base/encoding/syntax-problems.js'
 import { exportMarker, exportVersion } from './export-file.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import type { ByteString } from './stored-entry.js'
@@ -30,10 +31,10 @@ const etcdctlFields = ['header', 'kvs', 'more', 'count']
 const consulFields = ['key', 'flags', 'value', 'namespace', 'partition']
 
 /** Returns undefined for any other document. */
-export function readDump(root: Tree, lastLine: () => number): Dump | undefined {
+export function readDump(root: Tree, end: () => Position): Dump | undefined {
   if (root.kind === 'list') return readConsul(root)
   if (root.kind !== 'mapping') return undefined
-  if (root.fields.has(exportMarker)) return readExport(root, lastLine)
+  if (root.fields.has(exportMarker)) return readExport(root, end)
   const header = root.fields.get('header')?.value
   const isEtcdctl =
     header?.kind === 'mapping' &&
@@ -43,20 +44,17 @@ export function readDump(root: Tree, lastLine: () => number): Dump | undefined {
   return isEtcdctl ? readEtcdctl(root) : undefined
 }
 
-function readExport(root: Mapping, lastLine: () => number): Dump {
+function readExport(root: Mapping, end: () => Position): Dump {
   const version = scalar(root, exportMarker)
   if (version?.text !== String(exportVersion)) {
     const number = version?.kind === 'literal' ? ` ${quote(version.text)}` : ''
-    throw new ImportError(
-      `unsupported export version${number}; use a newer metastore`,
-      version?.line,
-    )
+    throw new ImportError(`unsupported export version${number}; use a newer metastore`, version)
   }
   if (scalar(root, 'complete')?.text.toLowerCase() !== 'true') {
-    throw new ImportError('the export is truncated: "complete": true is missing', lastLine())
+    throw new ImportError('the export is truncated: "complete": true is missing', end())
   }
   checkFields(root, exportFields)
-  if (!root.fields.has('entries')) throw new ImportError('"entries" is missing', root.line)
+  if (!root.fields.has('entries')) throw new ImportError('"entries" is missing', root)
   const prefix = bytes(root, 'prefix')
   const items = mappings(root, 'entries')
   function* entries(): Generator<FileEntry> {
@@ -65,7 +63,7 @@ function readExport(root: Mapping, lastLine: () => number): Dump {
       const key = bytes(item, 'key')
       if (!key.startsWith(prefix)) {
         const problem = `the key ${quoteKey(key)} is outside the exported prefix ${quoteKey(prefix)}`
-        throw new ImportError(problem, item.line)
+        throw new ImportError(problem, item)
       }
       const isLeased = scalar(item, 'leased')?.text === 'true'
       yield { key, value: bytes(item, 'value'), line: item.line, isLeased }
@@ -78,12 +76,12 @@ function readEtcdctl(root: Mapping): Dump {
   const items = mappings(root, 'kvs')
   // etcdctl omits empty values, so only their total absence reveals --keys-only.
   if (items.length > 1 && !items.some(({ fields }) => fields.has('value'))) {
-    throw new ImportError('no key has a value; run etcdctl get without --keys-only', root.line)
+    throw new ImportError('no key has a value; run etcdctl get without --keys-only', root)
   }
   function* entries(): Generator<FileEntry> {
     for (const item of items) {
       const [key, value] = [scalar(item, 'key'), scalar(item, 'value')]
-      if (key === undefined) throw new ImportError('"key" is missing', item.line)
+      if (key === undefined) throw new ImportError('"key" is missing', item)
       const isLeased = (scalar(item, 'lease')?.text ?? '0') !== '0'
       yield {
         key: decodeBase64(key),
@@ -108,7 +106,7 @@ function readConsul({ items }: List): Dump | undefined {
   let flagged = 0
   const entries = items.map((item): FileEntry => {
     if (!isEntry(item)) {
-      throw new ImportError('a Consul export entry needs "key", "flags" and "value"', item.line)
+      throw new ImportError('a Consul export entry needs "key", "flags" and "value"', item)
     }
     checkFields(item, consulFields)
     const flags = item.fields.get('flags')?.value
@@ -123,9 +121,9 @@ function readConsul({ items }: List): Dump | undefined {
 }
 
 function checkFields({ fields }: Mapping, known: readonly string[]): void {
-  for (const [name, { line }] of fields) {
+  for (const [name, field] of fields) {
     if (known.includes(name)) continue
-    throw new ImportError(`unknown field ${quote(name)}; expected ${known.join(', ')}`, line)
+    throw new ImportError(`unknown field ${quote(name)}; expected ${known.join(', ')}`, field)
   }
 }
 
@@ -133,14 +131,14 @@ function scalar({ fields }: Mapping, name: string): Scalar | undefined {
   const field = fields.get(name)
   if (field === undefined) return undefined
   if (field.value.kind === 'string' || field.value.kind === 'literal') return field.value
-  throw new ImportError(`"${name}" must be a string`, field.line)
+  throw new ImportError(`"${name}" must be a string`, field)
 }
 
 function mappings({ fields }: Mapping, name: string): Mapping[] {
   const list = fields.get(name)?.value
   if (list === undefined) return []
-  const reject = ({ line }: Tree): never => {
-    throw new ImportError(`"${name}" must be an array of objects`, line)
+  const reject = (tree: Tree): never => {
+    throw new ImportError(`"${name}" must be an array of objects`, tree)
   }
   if (list.kind !== 'list') return reject(list)
   return list.items.map((item) => (item.kind === 'mapping' ? item : reject(item)))
@@ -148,7 +146,7 @@ function mappings({ fields }: Mapping, name: string): Mapping[] {
 
 function bytes(mapping: Mapping, name: string): ByteString {
   const [text, base64] = [scalar(mapping, name), scalar(mapping, `${name}Base64`)]
-  if (text !== undefined && base64 === undefined) return encodeText(text.text, text.line)
+  if (text !== undefined && base64 === undefined) return encodeText(text.text, text)
   if (base64 !== undefined && text === undefined) return decodeBase64(base64)
-  throw new ImportError(`expected either "${name}" or "${name}Base64"`, mapping.line)
+  throw new ImportError(`expected either "${name}" or "${name}Base64"`, mapping)
 }

@@ -48,7 +48,7 @@ export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEnt
         end = endOfLine(close)
         if (!blank.test(text.slice(close + 1, end))) {
           const problem = `the value of ${quote(name)} has text after its closing quote at ${describePosition(positionAt(text, close))}`
-          throw new ImportError(problem, firstLine)
+          throw new ImportError(problem, positionAt(text, open))
         }
         if (line > firstLine && bytes !== undefined) {
           // If the assignment ends with a bare LF, a CR inside its quotes is data, as in sh.

@@ -1,5 +1,6 @@
 // Decodes a file and reads it in a given format.
 
+import { positionAt } from '../base/encoding/syntax-problems.js'
 import { decodeText, encodingOf, markBytes, withLineFeeds } from '../base/encoding/text-decoding.js'
 import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
@@ -77,11 +78,11 @@ function decodeLatin1(bytes: Uint8Array): Decoded {
   const foreign = data.startsWith(markBytes) ? 0 : data.search(/[\x80-\x9f]|[\xc2\xc3][\xa0-\xbf]/)
   if (foreign >= 0) {
     const problem = 'the file is neither UTF-8 nor ISO 8859-1; save it with the UTF-8 encoding'
-    throw new ImportError(problem, lineAt(data, foreign))
+    throw new ImportError(problem, positionAt(data, foreign))
   }
   const first = data.search(/[\xa0-\xff]/)
   if (first < 0) return { text, warnings: [] }
-  const warning = `line ${lineAt(data, first)} is not UTF-8, so the file is read as ISO 8859-1, as in Java`
+  const warning = `line ${positionAt(data, first).line} is not UTF-8, so the file is read as ISO 8859-1, as in Java`
   return { text, warnings: [warning] }
 }
 
@@ -97,11 +98,11 @@ export async function readAs(format: ImportFormat, source: Source): Promise<Read
   }
   if (format === 'env') return { entries: textEntries(envEntries(text, source.bytes), source) }
   const root = await readTree(format, source)
-  const dump = readDump(root, () => lineAt(text, text.length - 1))
+  const dump = readDump(root, () => positionAt(text, text.length - 1))
   if (dump !== undefined) return dump
   if (root.kind === 'mapping') return { entries: nestedEntries(root, source.typed) }
   const found = root.kind === 'list' ? 'an array' : 'a single value'
-  throw new ImportError(`expected keys with values, found ${found}`, root.line)
+  throw new ImportError(`expected keys with values, found ${found}`, root)
 }
 
 /** Yields the entries of a format whose only type is text. */
@@ -151,10 +152,4 @@ export function unsupported(format: string): ImportError {
 function checkSize({ length }: Uint8Array, limit: number, advice: string): void {
   if (length <= limit) return
   throw new ImportError(`the file exceeds the limit of ${limit / 1024 ** 2} MiB${advice}`)
-}
-
-function lineAt(text: string, offset: number): number {
-  let line = 1
-  for (let at = 0; at < offset; at++) if (text[at] === '\n') line++
-  return line
 }

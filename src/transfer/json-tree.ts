@@ -9,34 +9,36 @@ export function parseJsonTree(text: string): Tree | undefined {
   const open: (List | Mapping)[] = []
   let root: Tree | undefined
   let name = ''
-  let nameLine = 0
+  let namePosition = { line: 0, column: 0 }
   const add = (value: Tree): void => {
     nodes.use(1, value.line)
     const parent = open.at(-1)
     if (parent === undefined) root = value
     else if (parent.kind === 'list') parent.items.push(value)
-    else addField(parent, name, { value, line: nameLine })
+    else addField(parent, name, { value, line: namePosition.line, column: namePosition.column })
   }
   const begin = (container: List | Mapping): void => {
     add(container)
-    checkDepth(open.push(container), container.line)
+    checkDepth(open.push(container), container)
   }
   visit(
     text,
     {
-      onObjectBegin: (_, __, row) => begin({ kind: 'mapping', fields: new Map(), line: row + 1 }),
-      onArrayBegin: (_, __, row) => begin({ kind: 'list', items: [], line: row + 1 }),
+      onObjectBegin: (_, __, row, at) =>
+        begin({ kind: 'mapping', fields: new Map(), line: row + 1, column: at + 1 }),
+      onArrayBegin: (_, __, row, at) =>
+        begin({ kind: 'list', items: [], line: row + 1, column: at + 1 }),
       onObjectEnd: () => open.pop(),
       onArrayEnd: () => open.pop(),
-      onObjectProperty(property, _, __, row) {
+      onObjectProperty(property, _, __, row, at) {
         name = property
-        nameLine = row + 1
+        namePosition = { line: row + 1, column: at + 1 }
       },
-      onLiteralValue(value: unknown, offset, length, row) {
-        const line = row + 1
-        if (typeof value === 'string') return add({ kind: 'string', text: value, line })
+      onLiteralValue(value: unknown, offset, length, row, at) {
+        const [line, column] = [row + 1, at + 1]
+        if (typeof value === 'string') return add({ kind: 'string', text: value, line, column })
         const kind = value === null ? 'null' : 'literal'
-        add({ kind, text: text.slice(offset, offset + length), line })
+        add({ kind, text: text.slice(offset, offset + length), line, column })
       },
       onError(code, offset, length) {
         const problem = `invalid JSON: ${jsonProblem(printParseErrorCode(code))}`

@@ -36,10 +36,11 @@ class Flattener {
   }
 
   *entries({ fields }: Mapping, path: ByteString, depth: number): Generator<FileEntry> {
-    for (const [name, { value, line }] of fields) {
+    for (const [name, field] of fields) {
+      const { value, line } = field
       this.#nodes.use(1, line)
       checkDepth(depth, line)
-      const key = path + encodeText(name, line)
+      const key = path + encodeText(name, field)
       if (value.kind === 'mapping' && isFolder(value, this.#typed)) {
         yield* this.entries(value, `${key}/`, depth + 1)
       } else {
@@ -54,7 +55,7 @@ class Flattener {
     if (this.#typed) return encodeText(this.json(tree, depth, line), line)
     if (tree.kind === 'null') return ''
     if (tree.kind === 'binary') return decodeBase64(tree)
-    if (tree.kind !== 'list' && tree.kind !== 'mapping') return encodeText(tree.text, tree.line)
+    if (tree.kind !== 'list' && tree.kind !== 'mapping') return encodeText(tree.text, tree)
     return encodeText(this.json(tree, depth, line), line)
   }
 
@@ -79,7 +80,7 @@ class Flattener {
       case 'binary':
         throw new ImportError(
           `${this.#typed ? 'a typed value' : 'an array'} is stored as JSON, which cannot hold !!binary`,
-          tree.line,
+          tree,
         )
       case 'list':
         return `[${tree.items.map(inner).join(',')}]`

@@ -28,7 +28,7 @@ export function parseProperties(text: string): Properties {
     const source = text.slice(offset, node.range.at(-1))
     if (node.type === 'COMMENT' && /^[#!]---\s*$/.test(source)) documentLine = line
     if (node.type !== 'PAIR') continue
-    const joined = logicalLine(source, line, (at) => positionAt(text, offset + at))
+    const joined = logicalLine(source, (at) => positionAt(text, offset + at))
     const pair = parseLines(joined, true)[0] as Pair
     hasSeparators &&= /[=:]/.test(pair.separator(joined) ?? '')
     const entry = { key: encodeText(pair.key, line), value: encodeText(pair.value, line), line }
@@ -57,7 +57,7 @@ function nameOf({ key, value }: FileEntry): string {
 }
 
 /** Joins continuation lines before escapes are read, as Java does. */
-function logicalLine(source: string, line: number, locate: (offset: number) => Position): string {
+function logicalLine(source: string, locate: (offset: number) => Position): string {
   const joined = source.replace(/\\(?:\n[ \t\f]*|$|(.))/gs, (all, escaped) => (escaped ? all : ''))
   // The digits of an escape can continue on the next line.
   for (const { 0: sequence, index } of source.matchAll(
@@ -69,7 +69,7 @@ function logicalLine(source: string, line: number, locate: (offset: number) => P
   }
   if (/^\\(?:\n|$)/.test(source)) {
     // Java's result depends on its version and on what follows.
-    throw new ImportError('a backslash continues an empty line; remove it', line)
+    throw new ImportError('a backslash continues an empty line; remove it', locate(0))
   }
   return joined
 }

@@ -1,17 +1,17 @@
 // smol-toml returns only values: it drops lines, the spelling of floats and microseconds.
 
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
-import { positionAt } from '../base/encoding/syntax-problems.js'
+import { type Position, positionAt } from '../base/encoding/syntax-problems.js'
 import { ImportError } from './file-entry.js'
 import { addField, checkDepth, type Mapping, type Tree } from './tree.js'
 
 /** Parses TOML 1.0 or 1.1. Integers become decimal; floats and dates keep their digits. */
 export function parseTomlTree(text: string): Mapping {
-  const root = emptyMapping(1)
+  const root = emptyMapping({ line: 1, column: 1 })
   for (const node of parse(text).body[0].body) {
     if (node.type === 'TOMLKeyValue') assign(root, node, 1)
     else {
-      const table = tableAt(root, node.resolvedKey, node.loc.start.line)
+      const table = tableAt(root, node.resolvedKey, startOf(node))
       for (const pair of node.body) assign(table, pair, node.resolvedKey.length + 1)
     }
   }
@@ -34,61 +34,65 @@ function parse(text: string): AST.TOMLProgram {
   }
 }
 
-function emptyMapping(line: number): Mapping {
-  return { kind: 'mapping', fields: new Map(), line }
+function startOf({ loc: { start } }: AST.TOMLNode): Position {
+  return { line: start.line, column: start.column + 1 }
+}
+
+function emptyMapping(at: Position): Mapping {
+  return { kind: 'mapping', fields: new Map(), ...at }
 }
 
 /** Finds or creates a table. A number in the path is an index into an array of tables. */
-function tableAt(start: Mapping, path: readonly (string | number)[], line: number): Mapping {
-  checkDepth(path.length, line)
+function tableAt(start: Mapping, path: readonly (string | number)[], at: Position): Mapping {
+  checkDepth(path.length, at)
   let tree: Tree = start
-  for (const [at, step] of path.entries()) {
+  for (const [index, step] of path.entries()) {
     const created: Tree =
-      typeof path[at + 1] === 'number' ? { kind: 'list', items: [], line } : emptyMapping(line)
+      typeof path[index + 1] === 'number' ? { kind: 'list', items: [], ...at } : emptyMapping(at)
     if (tree.kind === 'list') {
       const items: Tree[] = tree.items
       if (step === items.length) items.push(created)
       tree = items[Number(step)] ?? created
     } else if (tree.kind === 'mapping') {
       const name = String(step)
-      if (!tree.fields.has(name)) addField(tree, name, { value: created, line })
+      if (!tree.fields.has(name)) addField(tree, name, { value: created, ...at })
       tree = tree.fields.get(name)?.value ?? created
     }
   }
   if (tree.kind === 'mapping') return tree
-  throw new ImportError('invalid TOML: a value is redefined as a table', line)
+  throw new ImportError('invalid TOML: a value is redefined as a table', at)
 }
 
-function assign(table: Mapping, { key, value, loc }: AST.TOMLKeyValue, depth: number): void {
-  const { line } = loc.start
+function assign(table: Mapping, { key, value }: AST.TOMLKeyValue, depth: number): void {
+  const at = startOf(key)
   const path = key.keys.map((part) => (part.type === 'TOMLBare' ? part.name : part.value))
-  const field = { value: convert(value, depth + path.length), line }
-  addField(tableAt(table, path.slice(0, -1), line), path.at(-1) ?? '', field)
+  const field = { value: convert(value, depth + path.length), ...at }
+  addField(tableAt(table, path.slice(0, -1), at), path.at(-1) ?? '', field)
 }
 
 function convert(node: AST.TOMLContentNode, depth: number): Tree {
-  const { line } = node.loc.start
+  const at = startOf(node)
   if (node.type !== 'TOMLValue') {
-    checkDepth(depth, line)
+    checkDepth(depth, at)
     if (node.type === 'TOMLArray') {
-      return { kind: 'list', items: node.elements.map((item) => convert(item, depth + 1)), line }
+      return { kind: 'list', items: node.elements.map((item) => convert(item, depth + 1)), ...at }
     }
-    const table = emptyMapping(line)
+    const table = emptyMapping(at)
     for (const pair of node.body) assign(table, pair, depth)
     return table
   }
   switch (node.kind) {
     case 'string':
-      return { kind: 'string', text: node.value, line }
+      return { kind: 'string', text: node.value, ...at }
     case 'boolean':
-      return { kind: 'literal', text: String(node.value), line }
+      return { kind: 'literal', text: String(node.value), ...at }
     case 'integer':
-      return { kind: 'literal', text: String(node.bigint), line }
+      return { kind: 'literal', text: String(node.bigint), ...at }
     case 'float': {
       const text = node.number.replace(/^\+|_/g, '')
-      return { kind: /inf|nan/.test(text) ? 'string' : 'literal', text, line }
+      return { kind: /inf|nan/.test(text) ? 'string' : 'literal', text, ...at }
     }
     default:
-      return { kind: 'string', text: node.datetime, line }
+      return { kind: 'string', text: node.datetime, ...at }
   }
 }

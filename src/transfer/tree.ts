@@ -1,11 +1,12 @@
 // The syntax tree that JSON, YAML and TOML are parsed into. Scalars keep their spelling.
 
 import { quote } from '../base/encoding/quoting.js'
+import type { Position } from '../base/encoding/syntax-problems.js'
 import { ImportError, importLimits } from './file-entry.js'
 import type { ByteString } from './stored-entry.js'
 import { fromText } from './utf8.js'
 
-export interface Scalar {
+export interface Scalar extends Position {
   /** A `literal` is a number or boolean in JSON's syntax. The text of `binary` is base64. */
   readonly kind: 'string' | 'literal' | 'null' | 'binary'
   readonly text: string
@@ -13,25 +14,21 @@ export interface Scalar {
   readonly json?: string | undefined
   /** Set for a string that YAML 1.1 reads as a boolean or number, such as `no`. */
   readonly isAmbiguous?: boolean
-  readonly line: number
 }
 
-export interface List {
+export interface List extends Position {
   readonly kind: 'list'
   readonly items: Tree[]
-  readonly line: number
 }
 
-export interface Mapping {
+export interface Mapping extends Position {
   readonly kind: 'mapping'
   readonly fields: Map<string, Field>
-  readonly line: number
 }
 
-export interface Field {
+/** Has the position of its name. */
+export interface Field extends Position {
   readonly value: Tree
-  /** The line of the field's name. */
-  readonly line: number
 }
 
 export type Tree = Scalar | List | Mapping
@@ -40,31 +37,29 @@ export function addField({ fields }: Mapping, name: string, field: Field): void 
   if (name.length > importLimits.nameLength) {
     throw new ImportError(
       `a name exceeds the limit of ${importLimits.nameLength} characters`,
-      field.line,
+      field,
     )
   }
   const first = fields.get(name)
   if (first !== undefined) {
-    throw new ImportError(
-      `duplicate key ${quote(name)}, first set at line ${first.line}`,
-      field.line,
-    )
+    throw new ImportError(`duplicate key ${quote(name)}, first set at line ${first.line}`, field)
   }
   fields.set(name, field)
 }
 
-export function checkDepth(depth: number, line: number): void {
+export function checkDepth(depth: number, place: number | Position): void {
   if (depth <= importLimits.depth) return
-  throw new ImportError(`nesting exceeds the limit of ${importLimits.depth} levels`, line)
+  throw new ImportError(`nesting exceeds the limit of ${importLimits.depth} levels`, place)
 }
 
 /** Encodes text as UTF-8. An escape such as `\ud800` has no encoding. */
-export function encodeText(text: string, line: number): ByteString {
+export function encodeText(text: string, place: number | Position): ByteString {
   if (!/\p{Surrogate}/u.test(text)) return fromText(text)
-  throw new ImportError('a string contains an unpaired surrogate', line)
+  throw new ImportError('a string contains an unpaired surrogate', place)
 }
 
-export function decodeBase64({ text, line }: Scalar): ByteString {
+export function decodeBase64(scalar: Scalar): ByteString {
+  const { text } = scalar
   // atob accepts missing padding, which would hide a value that was cut short.
   if (text.replace(/\s+/g, '').length % 4 === 0) {
     try {
@@ -73,5 +68,5 @@ export function decodeBase64({ text, line }: Scalar): ByteString {
       // Reported below.
     }
   }
-  throw new ImportError('a string is not valid base64', line)
+  throw new ImportError('a string is not valid base64', scalar)
 }

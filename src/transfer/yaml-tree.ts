@@ -104,7 +104,6 @@ class Converter {
 
   convert(node: ParsedNode, depth: number): Tree {
     const position = this.#positionAt(node.range[0])
-    const { line } = position
     if (isAlias(node)) {
       const target = this.#anchors.get(node.source)
       if (target !== undefined) return target
@@ -129,22 +128,25 @@ class Converter {
     }
     if (node.anchor) this.#anchors.set(node.anchor, undefined)
     let tree: Tree
-    if (isScalar(node)) tree = scalarOf(node, line)
+    if (isScalar(node)) tree = scalarOf(node, position)
     else if (isSeq(node)) {
-      checkDepth(depth, line)
-      tree = { kind: 'list', items: node.items.map((item) => this.convert(item, depth + 1)), line }
-    } else tree = this.#mapping(node, depth, line)
+      checkDepth(depth, position)
+      tree = {
+        kind: 'list',
+        items: node.items.map((item) => this.convert(item, depth + 1)),
+        ...position,
+      }
+    } else tree = this.#mapping(node, depth, position)
     if (node.anchor) this.#anchors.set(node.anchor, tree)
     return tree
   }
 
-  #mapping({ items }: YAMLMap.Parsed, depth: number, start: number): Mapping {
+  #mapping({ items }: YAMLMap.Parsed, depth: number, start: Position): Mapping {
     checkDepth(depth, start)
-    const mapping: Mapping = { kind: 'mapping', fields: new Map(), line: start }
-    const merges: { source: Tree; line: number }[] = []
+    const mapping: Mapping = { kind: 'mapping', fields: new Map(), ...start }
+    const merges: { source: Tree; position: Position }[] = []
     for (const pair of items) {
       const position = this.#positionAt(pair.key.range[0])
-      const { line } = position
       const name = this.convert(pair.key, depth + 1)
       if (name.kind === 'list' || name.kind === 'mapping' || name.kind === 'binary') {
         throw new ImportError('a key must be text', position)
@@ -152,7 +154,10 @@ class Converter {
       const isPlain = isScalar(pair.key) && pair.key.type === 'PLAIN'
       // YAML would take this indentation, common in pasted text, as part of the key.
       if (isPlain && /^[\p{Zs}\u200b]/u.test(name.text)) {
-        throw new ImportError('indented with a no-break or other special space; use spaces', line)
+        throw new ImportError(
+          'indented with a no-break or other special space; use spaces',
+          position,
+        )
       }
       if (pair.value === null) {
         throw new ImportError('a key has no value; quote a value that starts with "{"', position)
@@ -160,14 +165,14 @@ class Converter {
       const value = this.convert(pair.value, depth + 1)
       if (name.text === '<<' && isPlain) {
         for (const source of value.kind === 'list' ? value.items : [value]) {
-          this.#merged.use(1, line)
-          merges.push({ source, line })
+          this.#merged.use(1, position.line)
+          merges.push({ source, position })
         }
-      } else addField(mapping, name.text, { value, line })
+      } else addField(mapping, name.text, { value, ...position })
     }
-    for (const { source, line } of merges) {
-      if (source.kind !== 'mapping') throw new ImportError('"<<" can only merge mappings', line)
-      this.#merged.use(source.fields.size, line)
+    for (const { source, position } of merges) {
+      if (source.kind !== 'mapping') throw new ImportError('"<<" can only merge mappings', position)
+      this.#merged.use(source.fields.size, position.line)
       for (const [name, field] of source.fields) {
         if (!mapping.fields.has(name)) mapping.fields.set(name, field)
       }
@@ -176,18 +181,21 @@ class Converter {
   }
 }
 
-function scalarOf({ source: text, type, tag }: YamlScalar.Parsed, line: number): Scalar {
-  if (tag?.endsWith(':binary')) return { kind: 'binary', text, line }
+function scalarOf(
+  { source: text, type, tag }: YamlScalar.Parsed,
+  { line, column }: Position,
+): Scalar {
+  if (tag?.endsWith(':binary')) return { kind: 'binary', text, line, column }
   if (type !== 'PLAIN' || tag?.endsWith(':str')) {
     const json = /:(?:int|float|bool)$/.test(tag ?? '') ? jsonSpelling(text) : undefined
-    return { kind: 'string', text, json, line }
+    return { kind: 'string', text, json, line, column }
   }
-  if (nullSpelling.test(text)) return { kind: 'null', text, line }
-  if (jsonLiteral.test(text)) return { kind: 'literal', text, line }
+  if (nullSpelling.test(text)) return { kind: 'null', text, line, column }
+  if (jsonLiteral.test(text)) return { kind: 'literal', text, line, column }
   if (yaml11Boolean.test(text) || yaml11Number.test(text)) {
-    return { kind: 'string', text, isAmbiguous: true, line }
+    return { kind: 'string', text, isAmbiguous: true, line, column }
   }
-  return { kind: 'string', text, json: jsonSpelling(text), line }
+  return { kind: 'string', text, json: jsonSpelling(text), line, column }
 }
 
 /**

@@ -108,7 +108,7 @@ test('an import names a bad line, previews, detects conflicts and prunes', async
   const { page } = visitor
   const { dialog, choose } = await openImport(page, 'app/')
   await choose('bad.json', '{\n  "port": 1,\n  oops\n}')
-  await dialog.getByRole('alert').getByText('bad.json: line 3:').waitFor()
+  await dialog.getByRole('alert').getByText('bad.json: line 3, column 3:').waitFor()
   expect(await dialog.getByRole('button', { name: 'Apply' }).isDisabled()).toBe(true)
 
   const windowsFile = `\ufeffport=8080\r\nsame=x\r\nnote="${markup}"\r\n`

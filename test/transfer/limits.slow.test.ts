@@ -19,5 +19,7 @@ test('rejects a large YAML file before parsing it', async () => {
 
 test('finds a duplicate at the end of a wide YAML mapping', async () => {
   const lines = Array.from({ length: 20_000 }, (_, n) => `k${n}: 1\n`)
-  await expect(read(`${lines.join('')}k0: 2`)).rejects.toThrow('line 20001: duplicate key "k0"')
+  await expect(read(`${lines.join('')}k0: 2`)).rejects.toThrow(
+    'line 20001, column 1: duplicate key "k0"',
+  )
 })

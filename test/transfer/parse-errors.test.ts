@@ -80,10 +80,24 @@ test.each([
   ['a.yaml', 'password: !abc\n  b: 1', 'line 1, column 11: unsupported YAML tag'],
   ['a.yaml', 'password: &a&b', 'line 1, column 11: an anchor has no value'],
   ['a.json', '{\n  "a": bare}', 'line 2, column 8: invalid JSON: unexpected text'],
+  ['a.json', '{"a": 1, "a": 2}', 'line 1, column 10: duplicate key'],
+  ['a.json', '{"a": "\\ud800"}', 'line 1, column 7: a string contains an unpaired surrogate'],
+  ['a.yaml', 'a:\n  b: 1\n  b: 2', 'line 3, column 3: duplicate key'],
+  ['a.yaml', 'a:\n  <<: 1', 'line 2, column 3: "<<" can only merge'],
+  ['a.toml', `a = ${'['.repeat(70)}${']'.repeat(70)}`, 'line 1, column 68: nesting exceeds'],
   ['a.toml', 'a = 1\nb = bare', 'line 2, column 5: invalid TOML'],
   ['a.properties', 'a=\\u00\\\n  e9\\u', 'line 2, column 5: invalid \\u escape'],
 ])('locates the problem in %s holding %j', async (name, text, message) => {
   await expect(importing(name)(text)).rejects.toThrow(message)
+})
+
+test.each([
+  ['a.toml', 'a = "\\U00515151"', /515151|5329233/],
+  ['a.json', `{"a": "${secret}\\ud800"}`, leak],
+  ['a.json', `{"metastoreExport": "${secret}"}`, leak],
+  ['a.properties', `${secret}==\n#---\n${secret}==`, leak],
+])('rejects %s holding %j without quoting it', async (name, text, quoted) => {
+  await expect(importing(name)(text)).rejects.toSatisfy(({ message }) => !quoted.test(message))
 })
 
 test("locates an unknown alias in the server's file", () => {

@@ -1,5 +1,7 @@
 // Turns the files that users write into text. Also runs in the browser.
 
+import { positionAt } from './syntax-problems.js'
+
 const byteOrderMark = '\ufeff'
 /** The byte order mark in a byte string of UTF-8. */
 export const markBytes = '\xef\xbb\xbf'
@@ -31,9 +33,9 @@ export function decodeText(bytes: Uint8Array): string {
     if (replaced >= 0) decode(bytes, true)
     return text
   } catch {
-    const line = text.slice(0, replaced).split('\n').length
+    const { line, column } = positionAt(text, replaced)
     throw new Error(
-      `line ${line} is not valid ${encodingOf(bytes)}; save the file with the UTF-8 encoding`,
+      `line ${line} is not valid ${encodingOf(bytes)} at column ${column}; save the file with the UTF-8 encoding`,
     )
   }
 }

@@ -52,11 +52,11 @@ function treeOf(input: WriterInput, checkScalar?: ScalarCheck): Mapping {
     }
   }
   const convert = (branch: KeyTree<string>, depth: number): Mapping => {
-    const mapping: Mapping = { kind: 'mapping', fields: new Map(), line: 0 }
+    const mapping: Mapping = { kind: 'mapping', fields: new Map(), line: 0, column: 0 }
     for (const [name, child] of branch) {
       const value = 'key' in child ? leafOf(input, child.key) : convert(child, depth + 1)
       if ('key' in child) check(child.key, value, depth)
-      mapping.fields.set(name, { value, line: 0 })
+      mapping.fields.set(name, { value, line: 0, column: 0 })
     }
     return mapping
   }
@@ -65,7 +65,7 @@ function treeOf(input: WriterInput, checkScalar?: ScalarCheck): Mapping {
 
 function leafOf(input: WriterInput, key: string): Tree {
   const text = input.values.get(key) ?? ''
-  const string: Tree = { kind: 'string', text, line: 0 }
+  const string: Tree = { kind: 'string', text, line: 0, column: 0 }
   // The tree parser also accepts comments and trailing commas.
   if (!input.isTyped || !isJson(text)) return string
   try {

@@ -31,7 +31,7 @@ test('decodes UTF-8 without a byte order mark', () => {
 const marked = `\ufeff${text}`
 
 test.each([
-  ['in Latin-1', Buffer.from('a\r\n# café\n', 'latin1'), 'line 2 is not valid UTF-8'],
+  ['in Latin-1', Buffer.from('a\r\n# café\n', 'latin1'), 'line 2 is not valid UTF-8 at column 6'],
   ['in UTF-16LE without a mark', Buffer.from(text, 'utf16le'), 'UTF-16 without a byte order mark'],
   ['in UTF-16BE without a mark', Buffer.from('a', 'utf16le').swap16(), 'UTF-16 without'],
   ['in UTF-32LE', utf32(marked), 'UTF-32'],
