@@ -123,7 +123,6 @@ describe('no password is echoed by', () => {
     '--auth-token hunter',
     '--auth-token jwt,sign-method=HS256,priv-key=hunter==',
     '--auth-token jwt,sign-method=HS256,priv-key=hunter',
-    '--auth-token jwt,sign-method=HS256,hunter=',
     '--listen-client-urls https://127.0.0.1:0 --cert-file -----BEGIN\nhunter --key-file -----BEGIN\nhunter',
   ])('a member that rejects %j', async (line) => {
     await using folder = await temporaryFolder('urls')

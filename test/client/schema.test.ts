@@ -1,5 +1,6 @@
 import * as v from 'valibot'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { schemaValues } from '../../src/client/schema.js'
 import { waitFor } from '../support/wait-for.js'
 import { ServedClient, take, ways } from './client-fixture.js'
 
@@ -115,4 +116,19 @@ test('a validator that throws rejects only that value, and messages are bounded'
   const reading = client.json(v.array(v.number())).get('a')
   await expect(reading).rejects.toThrow(/^.{1,700}; and 97 more$/)
   expect(() => client.json({})).toThrow('the schema must implement Standard Schema')
+})
+
+test.each([
+  ['the library', v.number()],
+  [
+    'a custom check',
+    v.custom(
+      () => false,
+      ({ input }) => `bad ${input}`,
+    ),
+  ],
+])('a mismatch leaves out the value that %s quotes', async (_, pin) => {
+  const decode = async () =>
+    schemaValues(v.object({ pin })).decode(Buffer.from('{"pin":"hunter2"}'))
+  await expect(decode()).rejects.toThrow(/schema: pin: (?!.*hunter)/)
 })

@@ -51,6 +51,8 @@ describe('a value that etcd starts with', () => {
     ['--quota-backend-bytes=9223372036854775807', { quotaBytes: Number.MAX_SAFE_INTEGER }, 1],
     ['--bcrypt-cost=0', { bcryptCost: 10 }, 1],
     ['--metrics=full', { timesCalls: false }, 1],
+    // A warning would quote this key.
+    ['--auth-token=jwt,sign-method=HS256,aHVudGVyMjI=', { jwt: { signMethod: 'HS256' } }, 0],
     ['--auth-token=jwt,sign-method=ES256,ttl=,kid=a', { jwt: { ttlMs: 300_000 } }, 1],
     [
       '--listen-peer-urls=http://[::1%25lo]:1',
