@@ -1,7 +1,7 @@
 // Which users and roles `snapshot restore` serves, if the backups that it can read have newer ones.
 
 import { openTarget } from '../../../archive/target/index.js'
-import { configurationError } from '../../../base/errors/errors.js'
+import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
 import { compareAccess, describeChanges } from './access-changes.js'
 import type { RestoreSource } from './look.js'
@@ -25,13 +25,18 @@ export async function findNewerAccess(
   const { backups, initialCluster } = configuration
   const { clock, disk, random } = environment
   const options = { files: disk.fileSystem, random, clock, keyFile: backups?.keyFile }
-  // The restore itself needs no backup, and the member reports one that it cannot use.
+  // A file without users needs no backup, so a failure is only a finding.
+  const unopened: string[] = []
   const configured =
-    backups && (await openTarget(backups.directory, options).catch(() => undefined))
+    backups &&
+    (await openTarget(backups.directory, options).catch((error: unknown) => {
+      unopened.push(`the backup, which is unreadable (${messageOf(error)})`)
+      return undefined
+    }))
   const found = await new SourceReview({ configuration, environment, configured, source }, true)
     .lookAtFile(source)
     .finally(() => configured?.close())
-  const choice = chooseAccess(found, true)
+  const choice = chooseAccess({ ...found, blocked: [...unopened, ...found.blocked] }, true)
   const stop = (...lines: readonly string[]) =>
     configurationError(`snapshot restore: ${lines.join('\n')}`)
   if ('doubt' in choice) throw stop(choice.doubt, ...choice.next)

@@ -24,6 +24,7 @@ import { advertisedPeerUrls } from '../../../member/configuration/index.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { decodeAccess, type KeyValueState, withRemovedNames } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
+import { readArchiveState } from '../../backup/archive-state.js'
 import { nameFile, withSnapshot } from '../../backup/restore/restore.js'
 import { planWithin } from '../../backup/restore/restore-point.js'
 import { ownOffer } from './copies.js'
@@ -78,7 +79,7 @@ export class SourceReview {
     return checked.action === 'seed' ? this.#withLosses(facts, checked, found) : checked
   }
 
-  /** For `snapshot restore`, which has no local data, and reports unreadable backups itself. */
+  /** For `snapshot restore`, which has no local data. */
   async lookAtFile(
     file: Extract<RestoreSource, { kind: 'snapshot' }>,
   ): Promise<AccessFacts & { readonly source: AccessState }> {
@@ -90,9 +91,16 @@ export class SourceReview {
     }
     const { source, members } = await withSnapshot(file.path, read, file.files)
     const found: Findings = { kin: this.#kin(members), others: [], unread: [], blocked: [] }
-    if (this.#run.configured) await this.#addArchive(found, this.#run.configured, 'the backup')
+    const { configured, environment } = this.#run
+    if (configured)
+      await this.#attempt(found, 'the backup', async () => {
+        // After a total loss, the member creates its backup directory again.
+        const state = await readArchiveState(configured, environment.disk, environment.signal, true)
+        if (state.unmounted) throw state.unmounted
+        await this.#addArchive(found, configured, 'the backup')
+      })
     await this.#addBeside(found, file)
-    return { ...found, source, blocked: [], isAtEnd: false }
+    return { ...found, source, isAtEnd: false }
   }
 
   async #withLosses(facts: RecoveryFacts, plan: SeedPlan, found: AccessFacts): Promise<SeedPlan> {

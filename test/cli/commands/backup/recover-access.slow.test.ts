@@ -1,8 +1,12 @@
+import { existsSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { snapshotName } from '../../../../src/archive/format/index.js'
+import { generateBackupKey } from '../../../../src/archive/target/index.js'
+import { S3Target } from '../../../../src/archive/target/s3-target.js'
 import { freePort } from '../../../../src/embed/testing/free-ports.js'
+import { system } from '../../../../src/system/index.js'
 import { startMember } from '../../../support/member-process.js'
 import { runLine } from '../../../support/run-command.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
@@ -116,6 +120,47 @@ test('snapshot restore keeps the newer access beside its file, or stops a cluste
     await using member = await startMember({ engine: 'level', dataDirectory: at(name) })
     expect((await users(member.endpoint)).includes('former'), name).toBe(name === 'taken')
   }
+})
+
+test('snapshot restore stops if it cannot read the backup, but not if there is none', async () => {
+  await using folder = await temporaryFolder('unreadable')
+  const at = (name: string) => join(folder.path, name)
+  await writeFile(at('other.key'), await generateBackupKey())
+  await mkdir(at('backups'))
+  {
+    await using member = await startMember({ engine: 'level', dataDirectory: at('data') })
+    const body = JSON.stringify({ name: 'former', options: { no_password: true } })
+    const files = [at('blank.db'), at('old.db'), at(`backups/${snapshotName(Date.UTC(2026, 0))}`)]
+    for (const [step, change] of ['', 'add', 'delete'].entries()) {
+      const url = `http://${member.endpoint}/v3/auth/user/${change}`
+      if (change) await (await fetch(url, { method: 'POST', body })).text()
+      await runLine(`snapshot save ${files[step]}`, { ETCDCTL_ENDPOINTS: member.endpoint })
+    }
+  }
+  let runs = 0
+  const restore = (backup: string, file = 'old.db') =>
+    runLine(
+      `snapshot restore ${at(file)} --data-dir ${at(`${runs++}`)} --backup-directory ${backup}`,
+      {},
+    )
+  const locked = `${at('backups')} --backup-key-file ${at('other.key')}`
+  await mkdir(at('mount-point'))
+  using _unmounted = vi.spyOn(system.disk, 'checkWritable').mockImplementation(async (path) => {
+    if (path === at('mount-point')) throw new Error('permission denied')
+  })
+  using _noSupport = vi.spyOn(S3Target, 'open').mockRejectedValue(new Error('not installed'))
+  for (const backup of [locked, `${locked} --dry-run`, at('mount-point/a'), 's3://bucket/a']) {
+    const { code, err } = await restore(backup)
+    expect(code, backup).toBe(2)
+    expect(err).toMatch(/check the backup, which is unreadable.*add --keep-access=false/s)
+  }
+  expect(existsSync(at('0'))).toBe(false)
+  expect((await restore(at('backups'))).err).toContain('kept the newer users')
+  expect(await restore(`${locked} --keep-access=false`)).toMatchObject({ code: 0 })
+  expect(await restore(locked, 'blank.db')).toMatchObject({ code: 0 })
+  await mkdir(at('empty'))
+  for (const lost of ['empty', 'missing'])
+    expect(await restore(at(lost))).toMatchObject({ code: 0, err: '' })
 })
 
 test("a restore takes no users from another cluster's snapshot on a shared target", async () => {
