@@ -14,6 +14,7 @@ export {
   type Timeline,
 } from './catalogue/catalogue.js'
 export { findDamagedSegments } from './catalogue/damaged-segments.js'
+export { readLastEntries } from './catalogue/last-entries.js'
 export {
   type ArchivedMember,
   encodeMemberList,

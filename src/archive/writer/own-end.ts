@@ -1,9 +1,9 @@
 // How far a member's own history goes in the archive, as far as the archive leaves no doubt.
 
-import { type Ancestry, type Position, readCurrent, type Tip } from '../format/index.js'
+import { type Ancestry, readCurrent, type Tip } from '../format/index.js'
 import type { Target } from '../target/index.js'
 import { isOfOtherFork } from './record-lineage.js'
-import { type Bootstrap, findOwnTimelines } from './starting-point.js'
+import { type Bootstrap, findOwnTimelines, type TimelineTip } from './starting-point.js'
 
 export interface OwnHistory extends Bootstrap {
   readonly ancestry: Ancestry
@@ -22,7 +22,7 @@ export async function findUndisputedEnd(
   target: Target,
   own: OwnHistory,
   signal: AbortSignal,
-): Promise<Position | undefined> {
+): Promise<TimelineTip | undefined> {
   // The writer ID only affects the name of the next timeline.
   const [{ existing }, current] = await Promise.all([
     findOwnTimelines(target, own, '0', signal),
@@ -35,7 +35,7 @@ export async function findUndisputedEnd(
       return undefined
     }
     const isCurrent = (current?.timeline ?? timeline) === timeline
-    return isCurrent && !tip.isForked ? tip.position : undefined
+    return isCurrent && !tip.isForked ? { timeline, tip } : undefined
   }
   return undefined
 }

@@ -167,6 +167,18 @@ export class AppliedLog {
     return this.#readMemory(index, maxBytes, at)
   }
 
+  /**
+   * Reads the term of an applied entry from the WAL. Returns undefined if the entry is gone.
+   * @throws MetastoreError `log-corrupt`; a system error
+   */
+  async readTerm(index: number): Promise<number | undefined> {
+    const reader = index <= this.#index ? this.#options.readWal(index - 1) : undefined
+    for (;;) {
+      const read = await reader?.read(index)
+      if (read === undefined || read.entries.length > 0) return read?.entries[0]?.term
+    }
+  }
+
   #readMemory(afterIndex: number, maxBytes: number, firstChunk: number): AppliedEntries {
     const entries: LoggedEntry[] = []
     let size = 0

@@ -1,6 +1,7 @@
 // How two copies of a cluster's data relate. ../README.md has the argument.
 
 import type { Ancestry, Extent, Fork, History } from '../../../archive/format/index.js'
+import type { AuthContents } from '../../../store/mvcc/index.js'
 import { isRelated, logContains } from './infer.js'
 
 /** Forgetting older ones only makes `recover` ask. */
@@ -34,6 +35,13 @@ export function isSameHistory(a: Extent, b: Extent): boolean {
 export function sharesAncestor(a: History, b: History): boolean {
   const lineOf = (each: History) => [each, ...(each.ancestry ?? []).map(({ parent }) => parent)]
   return lineOf(a).some((one) => lineOf(b).some((other) => isRelated(one, other)))
+}
+
+export type AuthVersion = Pick<AuthContents, 'revision' | 'isEnabled'>
+
+/** Within one history. Enabling authentication is the one change that keeps the auth revision. */
+export function isLaterAuth(a: AuthVersion, b: AuthVersion): boolean {
+  return a.revision === b.revision ? a.isEnabled && !b.isEnabled : a.revision > b.revision
 }
 
 /** @param ancestry is undefined if it is unknown */

@@ -1,9 +1,11 @@
 // Keeps a member from continuing a history whose later writes are only in its backup. ../README.md has the argument.
 
-import { decodeAncestry, type Position } from '../../../archive/format/index.js'
+import { decodeAncestry } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
-import { findUndisputedEnd } from '../../../archive/writer/index.js'
+import { findUndisputedEnd, type TimelineTip } from '../../../archive/writer/index.js'
+import { program } from '../../../base/caller.js'
 import { pause } from '../../../base/time/clock.js'
+import type { LogPosition } from '../../../consensus/driver/index.js'
 import { problem } from '../../../domain/problems/kinds.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { anyRecoverCommand } from '../../../domain/remedies/recovery-steps.js'
@@ -17,6 +19,7 @@ import type { ReplicatedStore } from '../../../store/index.js'
 import type { ArchiveMemory } from '../../backup/archive-memory.js'
 import { readUrls } from '../../backup/backup-urls.js'
 import { placeIdOf, placeOf } from '../../backup/place.js'
+import { findMissingAccess } from './missing-access.js'
 
 /** How long a start waits for the backup. */
 const readTimeoutMs = 2000
@@ -27,6 +30,13 @@ const replayStallMs = 2000
 const reportAfterMs = 5000
 
 type Opened = MemberStoreOptions & { readonly store: ReplicatedStore }
+
+/** What the backup has beyond the member's data. */
+interface Missing {
+  /** A committed entry that the member lacks. */
+  readonly end: LogPosition
+  readonly lack: string
+}
 
 /**
  * Compares a restarted member with its continuous backup. Call before it exchanges Raft messages.
@@ -41,12 +51,10 @@ export async function holdIfBehindBackup(
   if (!configuration.backups?.continuous || target === undefined) return undefined
   if (start.kind !== 'restart' || store.isForcedStart) return undefined
   await replay(opened)
-  const end = await readEnd(opened, target)
-  const { revision, lastWriteMs, logEnd } = store.recorded
-  if (end === undefined || end.revision <= revision) return undefined
-  // A disk that was in use after those writes is no earlier copy of the disk that made them.
-  if (Math.max(memory.checkedMs, lastWriteMs) > end.timeMs) return undefined
-  const lack = `the backup has writes up to revision ${end.revision}, but this member's data ends at revision ${revision}`
+  const missing = await readInTime(opened, (signal) => findMissing(opened, target, memory, signal))
+  if (missing === undefined) return undefined
+  const { end, lack } = missing
+  const { logEnd } = store.recorded
   const command = recoverCommand(configuration)
   // Each start of a sole voter adds a term, so its log position proves nothing.
   if (isSoleVoter(opened) && store.getRaftStatus().applied >= logEnd.index) {
@@ -75,7 +83,7 @@ export async function holdIfBehindBackup(
 
 function holdUntilCaughtUp(
   { store, peers: { voteFloor }, environment: { clock, logger }, cleanup }: Opened,
-  end: Position,
+  end: LogPosition,
   details: { readonly missing: readonly string[]; readonly hint: string },
 ): void {
   voteFloor.committed = end
@@ -112,29 +120,69 @@ async function replay(opened: Opened): Promise<void> {
 }
 
 /** Returns undefined if the backup fails or is slow, which its writer reports. */
-async function readEnd(opened: Opened, target: Target): Promise<Position | undefined> {
+async function readInTime(
+  opened: Opened,
+  find: (signal: AbortSignal) => Promise<Missing | undefined>,
+): Promise<Missing | undefined> {
   const reading = new AbortController()
-  let end: Position | undefined
-  const read = findEnd(opened, target, reading.signal).then(
+  let missing: Missing | undefined
+  const read = find(reading.signal).then(
     (found) => {
-      end = found
+      missing = found
     },
     (error: unknown) =>
       opened.environment.logger.debug('cannot compare the data with the backup', { error }),
   )
   try {
     await clusterWaitOf(opened, readTimeoutMs).untilDone(read)
-    return end
+    return missing
   } finally {
     reading.abort()
   }
+}
+
+async function findMissing(
+  opened: Opened,
+  target: Target,
+  memory: ArchiveMemory,
+  signal: AbortSignal,
+): Promise<Missing | undefined> {
+  const { store } = opened
+  const found = await findEnd(opened, target, signal)
+  const { revision, lastWriteMs } = store.recorded
+  if (found === undefined || found.tip.position.revision < revision) return undefined
+  const end = found.tip.position
+  // A disk that was in use after a write is no earlier copy of the disk that made it.
+  const usedMs = Math.max(memory.checkedMs, lastWriteMs)
+  if (end.revision > revision) {
+    const lack = `the backup has writes up to revision ${end.revision}, but this member's data ends at revision ${revision}`
+    return usedMs > end.timeMs ? undefined : { end, lack }
+  }
+  const { enabled: isEnabled, authRevision } = store.auth.status({ caller: program })
+  const own = {
+    auth: { isEnabled, revision: authRevision },
+    usedMs,
+    lacks: (entry: LogPosition) => lacksEntry(opened, entry),
+  }
+  const change = await findMissingAccess(target, found, own, signal)
+  const lack =
+    "the backup has changes to users, roles or authentication that this member's data lacks"
+  return change && { end: change, lack }
+}
+
+async function lacksEntry(opened: Opened, entry: LogPosition): Promise<boolean> {
+  const { recorded, appliedLog } = opened.store
+  if (!isSoleVoter(opened)) return endsBefore(recorded.logEnd, entry)
+  if (entry.index > recorded.logEnd.index) return true
+  // A start that exits adds an entry too, which may have taken that index.
+  return ((await appliedLog?.readTerm(entry.index)) ?? entry.term) !== entry.term
 }
 
 async function findEnd(
   { configuration, environment, identity, peers, store }: Opened,
   target: Target,
   signal: AbortSignal,
-): Promise<Position | undefined> {
+): Promise<TimelineTip | undefined> {
   const { dataDirectory, name } = configuration
   const last = dataDirectory && (await readUrls(environment.disk.fileSystem, dataDirectory))
   const { bootstrap, directories, ancestry } = store.recorded

@@ -2,7 +2,7 @@
 
 import { type History, isReplaced, newUrlOf } from '../../../archive/format/index.js'
 import type { AuthContents } from '../../../store/mvcc/index.js'
-import { hasWritesOf, isGivenUp, sharesAncestor } from '../ancestry/compare.js'
+import { hasWritesOf, isGivenUp, isLaterAuth, sharesAncestor } from '../ancestry/compare.js'
 import { isRelated, mayOverlap } from '../ancestry/infer.js'
 import { compareAccess, describeChanges, listNames } from './access-changes.js'
 import { copiesOf } from './copies.js'
@@ -132,7 +132,7 @@ function checksOf(copies: readonly string[]): string[] {
 
 /** Whether it has no users, and nothing shows that it has removed those of the source. */
 function isBlank(state: AccessState, source: AccessState | undefined): boolean {
-  return state.auth.users.length === 0 && !(source && hasLaterAuth(state, source))
+  return state.auth.users.length === 0 && !(source && isLaterAuth(state.auth, source.auth))
 }
 
 /** Whether it is of another cluster, whose writes end before the source's. Their auth revisions do not compare. */
@@ -153,7 +153,7 @@ function doubtAbout(newest: AccessState, source: AccessState): string | undefine
   const keeping = `keeping the access of ${newest.label} would ${effect}`
   // A source that came back empty only gains a login from the cluster before it.
   const isSuperseded = source.auth.users.length > 0 && isEarlierCluster(newest, source)
-  const mayBeOlder = isSuperseded || !hasLaterAuth(newest, source)
+  const mayBeOlder = isSuperseded || !isLaterAuth(newest.auth, source.auth)
   if (mayBeOlder && compareAccess(source.auth, newest.auth).widens)
     return `${keeping}, and it may be older than the source`
   return turnsOff && !isSameCluster(newest, source)
@@ -196,12 +196,7 @@ function follows(later: AccessState, earlier: AccessState): boolean {
   }
   // A restore can lower the auth revision, but always raises the revision.
   if (earlier.history === undefined && later.revision > earlier.revision) return true
-  return later.revision >= earlier.revision && !hasLaterAuth(earlier, later)
-}
-
-/** Enabling authentication is the one change that keeps the auth revision. */
-function hasLaterAuth({ auth: a }: AccessState, { auth: b }: AccessState): boolean {
-  return a.revision === b.revision ? a.isEnabled && !b.isEnabled : a.revision > b.revision
+  return later.revision >= earlier.revision && !isLaterAuth(earlier.auth, later.auth)
 }
 
 /** Of states that have diverged, one that requires a login counts, and then the one that got further. */
