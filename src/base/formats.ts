@@ -43,8 +43,11 @@ const storedFormats = {
     name: 'bootstrap record',
     introducedIn: { 1: '0.5.0', 2: '0.6.0', 3: '0.11.0' },
   },
-  /** The value of a removed member's row, and `name` in the command that writes it. Earlier releases ignore both, and leave the row empty, which counts as an unknown machine. */
-  removedMember: { name: 'removed member', introducedIn: { 1: '0.11.0' } },
+  /**
+   * A row, also in backups and in a recovery's access, with the name in a removed member's row and in the command that writes it.
+   * Earlier releases ignore them. A removal without a name counts as that of an unknown machine.
+   */
+  removedMachines: { name: 'removed machines', introducedIn: { 1: '0.11.0' } },
   /** A row, also in backups, that earlier releases ignore, so it does not raise `min-version`. Its absence needs no migration. */
   removedUsers: { name: 'removed users', introducedIn: { 1: '0.8.0' } },
   /** Also a row that earlier releases keep but ignore. Its absence needs no migration. */

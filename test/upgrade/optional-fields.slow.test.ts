@@ -32,10 +32,8 @@ test.each(engineNames)(
     expect(await server.client.get('key')).toBe('value')
     const { recorded, cluster } = server.replicatedStore
     expect(recorded.bootstrap?.compactsEarly).toBe('always')
-    expect(await cluster.members.listRemoved()).toMatchObject([
+    expect(cluster.members.listRemoved()).toEqual([
       { name: 'former', peerUrls: ['http://127.0.0.1:2'] },
-      { name: '', peerUrls: [] },
-      { name: '', peerUrls: ['http://127.0.0.1:1'] },
     ])
   },
 )
@@ -46,7 +44,8 @@ test('a member that 0.10.0 has removed is an unknown machine', async () => {
   await using server = await createMetastore({ dataDirectory: folder.path, engine: 'level' })
   const { recorded, cluster } = server.replicatedStore
   expect(recorded.bootstrap?.compactsEarly).not.toBe('always')
-  expect(await cluster.members.listRemoved()).toMatchObject([{ name: '', peerUrls: [] }])
+  expect(cluster.members.listRemoved()).toEqual([])
+  expect(await cluster.members.hasNamelessRemoval()).toBe(true)
 })
 
 test.each(['open', 'declined'])('a recorded handover is still %s', async (handover) => {

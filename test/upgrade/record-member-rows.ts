@@ -12,7 +12,7 @@ for (const engine of engineNames) {
   const server = await Metastore.create({ dataDirectory: folder.path, engine })
   await server.client.put('key', 'value')
   const { cluster } = server.replicatedStore
-  // A removal keeps the member's row, and a recovery names a member that has none.
+  // A member that never started has no name, and a recovery names a member that has no row.
   const learner = { peerUrls: ['http://127.0.0.1:1'], isLearner: true }
   const { member } = await cluster.addMember(learner, asProgram)
   await cluster.removeMember({ id: member?.id }, asProgram)

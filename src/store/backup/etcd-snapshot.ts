@@ -59,7 +59,7 @@ export interface SnapshotOrigin {
  * - `auth`, `authUsers`, `authRoles`: auth status, and authpb.User and authpb.Role by name
  * - `members`: member attributes as JSON
  * - `cluster`: empty
- * - `meta`: applied index and term, compacted revision, the owner of `__metastore/`, and the names of removed users
+ * - `meta`: applied index and term, compacted revision, the owner of `__metastore/`, and the removed users and machines
  * - `metastoreRevisionInfo`, which etcd ignores: see `revision-info-bucket.ts`
  *
  * It declares neither a storage version nor a cluster version, because etcd rejects one above its
@@ -203,6 +203,7 @@ function memberOfRow({ key, value }: BoltRow): SnapshotMember {
 /** The rows of the `meta` bucket that only metastore writes and reads. */
 const prefixOwnerName = 'metastorePrefixOwner'
 const removedUsersName = 'metastoreRemovedUsers'
+const removedMachinesName = 'metastoreRemovedMachines'
 /** Identifies metastore's earlier backups: etcd writes `auto_leave` too, and omits an empty list. */
 const ownConfState = /^\{"voters":\[[\d,]*\],"learners":\[[\d,]*\]\}$/
 
@@ -229,6 +230,7 @@ function metaRows(
     row('consistent_index', number(origin.appliedIndex)),
     ...(prefixOwner === undefined ? [] : [row(prefixOwnerName, prefixOwner)]),
     ...(auth.removedNames === undefined ? [] : [row(removedUsersName, auth.removedNames)]),
+    ...(auth.removedMachines === undefined ? [] : [row(removedMachinesName, auth.removedMachines)]),
     row('term', number(origin.appliedTerm)),
     ...(compactedRevision < 0
       ? []
@@ -290,12 +292,14 @@ export class EtcdSnapshot implements StateContents {
       return Alarm.create({ memberId, kind: alarm })
     })
     const removedNames = valueNamed(small.meta, removedUsersName)
+    const removedMachines = valueNamed(small.meta, removedMachinesName)
     this.auth = {
       isEnabled: valueNamed(small.auth, 'authEnabled')?.[0] === 1,
       revision: Number(valueNamed(small.auth, 'authRevision')?.readBigInt64BE() ?? 1n),
       users: small.authUsers.map(({ value }) => User.decode(value)),
       roles: small.authRoles.map(({ value }) => Role.decode(value)),
       ...(removedNames && { removedNames }),
+      ...(removedMachines && { removedMachines }),
     }
     this.compactedRevision = Math.max(
       ...['finishedCompactRev', 'scheduledCompactRev'].map((name) => {

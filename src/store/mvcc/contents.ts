@@ -4,6 +4,7 @@ import { bulkLoad } from '../engine/bulk-load.js'
 import type { Engine, EngineView, Row, RowChanges, RowRange } from '../engine/engine.js'
 import { encodeApplyState } from './apply-state.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
+import { withRemovedNames } from './auth/kept-access.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
 import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally, liveRows, storedChange } from './reads/change-census.js'
@@ -26,6 +27,7 @@ import {
   type Meta,
   mainOf,
   metaRow,
+  removedMachinesRow,
   removedUsersRow,
   revisionGapsRow,
   rowsWithPrefix,
@@ -120,7 +122,6 @@ export function captureContents(
 ): CapturedContents {
   const { index } = reader
   const view = reader.hold()
-  const removedNames = view.get(removedUsersRow)
   const allChanges = new ChangeCensus(reader, revision, compactedRevision)
   // Omit a compacted deletion only if the preceding put is gone too, or the key would be
   // resurrected.
@@ -133,7 +134,7 @@ export function captureContents(
     known: index.known,
     leaseCount,
     alarms,
-    auth: { ...auth.contents, ...(removedNames && { removedNames }) },
+    auth: withRemovedNames(auth.contents, view),
     prefixOwner: isReserved ? 'topics' : 'users',
     async *leases() {
       const census = new TableCensus({ [leasePrefix]: leaseCount })
@@ -276,6 +277,7 @@ async function* restoredRows(
   const { attached } = new KeyIndex()
   new AuthTable(() => attached).restore(stage, contents.auth)
   if (contents.auth.removedNames) stage.set(removedUsersRow, contents.auth.removedNames)
+  if (contents.auth.removedMachines) stage.set(removedMachinesRow, contents.auth.removedMachines)
   if (contents.ancestry) recordAttributes(stage, contents.ancestry)
   prefix.finish(stage, contents.prefixOwner)
   if (gaps.latest !== undefined) stage.set(revisionGapsRow, gaps.encode())

@@ -62,5 +62,6 @@ export {
 } from './stored-versions.js'
 export { Sweeper } from './sweeper.js'
 export type { Lease } from './tables/lease-table.js'
-export { isRemovedMember, readRemovedMembers, recordedMember } from './tables/member-record.js'
+export { hasNamelessRemoval, isRemovedMember, recordedMember } from './tables/member-record.js'
+export { type RemovedMachine, readRemovedMachines } from './tables/removed-machines.js'
 export { planRollback, type RollbackPlan } from './writes/rollback-plan.js'

@@ -170,9 +170,39 @@ test('after a restore, a machine that was removed earlier cannot replace a membe
   cluster.kill('b')
   await cluster.advance(5000)
   cluster.launch('d', ['--replace=b'])
-  expect((await cluster.exited('d')).message).toMatch(/from a removed one.*member add d/s)
+  expect((await cluster.exited('d')).message).toMatch(/d was removed.*member add d/s)
+  await expect(askToJoin(site, 'b', 'd')).rejects.toThrow('member d was removed')
+  // An earlier release's backup would have no record.
+  await expect(askToJoin(site, 'y', 'y', 'b')).rejects.toThrow('from a removed one')
   // The member itself may still come back at a new address.
   expect((await askToJoin(site, 'b', 'x')).joiningId).not.toBe(0n)
+})
+
+test('a restore of an earlier point keeps out a machine that came and went after it', async () => {
+  const site = await Site.start(backupFlags)
+  const { cluster } = site
+  await cluster.complete(enableAuth(cluster.store('a'), { users: {} }))
+  await cluster.advance(3000)
+  await put(cluster, 'a', 'key', 'before')
+  const { revision } = cluster.store('a').recorded
+  await put(cluster, 'a', 'key', 'after')
+  const learner = { peerUrls: [peerUrlOf('d')], isLearner: true }
+  const { member } = await cluster.complete(cluster.store('a').cluster.addMember(learner))
+  site.names = [...'abcd']
+  site.launch('d')
+  await cluster.until(() =>
+    cluster
+      .store('a')
+      .cluster.members.list()
+      .some(({ name }) => name === 'd'),
+  )
+  site.names = [...'abc']
+  await remove(site, member.id)
+  await cluster.advance(5000)
+  site.killAll()
+  await site.recover('a', { to: { kind: 'revision', revision } })
+  await site.serve('a')
+  await expect(askToJoin(site, 'b', 'd')).rejects.toThrow('member d was removed')
 })
 
 test('a new machine adds itself only until the cluster has removed a member', async () => {

@@ -5,8 +5,8 @@ import { backupFlags, Site } from './site.js'
 test('a removed machine stays out of a cluster that was restored as a single member', async () => {
   const site = await Site.start(backupFlags, ['a', 'd'])
   const { cluster } = site
-  const askAsRemoved = (via: string, replaces: string) => {
-    const request = { name: 'd', replaces, peerUrls: [peerUrlOf('d')], mayBeRemoved: true }
+  const askAsRemoved = (via: string, replaces: string, name = 'x') => {
+    const request = { name, replaces, peerUrls: [peerUrlOf(name)], mayBeRemoved: true }
     const asked = cluster
       .machine('d')
       .runCommand(({ network }) => network.openDescriber(peerUrlOf(via)).describe(request))
@@ -19,11 +19,12 @@ test('a removed machine stays out of a cluster that was restored as a single mem
   site.names = ['a']
   cluster.wipeDisk('a')
   await site.serve('a')
-  await expect(askAsRemoved('a', 'd')).rejects.toThrow('does not expect')
+  await expect(askAsRemoved('a', 'd', 'd')).rejects.toThrow('member d was removed')
+  await expect(askAsRemoved('a', 'x')).rejects.toThrow('does not expect')
   site.names = ['a', 'b']
   await cluster.complete(cluster.store('a').cluster.addMember({ peerUrls: [peerUrlOf('b')] }))
   await site.join('b')
   await site.expectVoters()
-  // A member that was added later knows of the restore too.
+  // A backup may lack a removal. A member that was added later knows of the restore too.
   for (const via of 'ab') await expect(askAsRemoved(via, 'b')).rejects.toThrow('from a removed one')
 })

@@ -29,7 +29,7 @@ export function departedMachines(
   removed: readonly Machine[],
   expected: readonly Machine[],
 ): Machine[] {
-  return removed.filter(({ name }) => name === '' || expected.every((each) => each.name !== name))
+  return removed.filter(({ name }) => expected.every((each) => each.name !== name))
 }
 
 /** Returns the departed member whose name, certificate or address the applicant has. */
@@ -40,10 +40,8 @@ export function findDeparted(
 ): Machine | undefined {
   // The operator gives an address to another member with a certificate, or with `member update`.
   const isReassigned = certificateName === replaces || expected.some((each) => isAt(each, peerUrls))
-  return departed
-    .filter((each) => each.name !== '')
-    .find(
-      (each) =>
-        [name, certificateName].includes(each.name) || (!isReassigned && isAt(each, peerUrls)),
-    )
+  return departed.find(
+    (each) =>
+      [name, certificateName].includes(each.name) || (!isReassigned && isAt(each, peerUrls)),
+  )
 }

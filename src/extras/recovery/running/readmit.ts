@@ -14,6 +14,8 @@ import type { Machine } from '../ancestry/offers.js'
 interface Roster {
   readonly expected: readonly Machine[]
   readonly departed: readonly Machine[]
+  /** Each recovery leaves a nameless removal, as does 0.10.0, whose backups also lack the removed machines. */
+  readonly namesEveryRemoval: boolean
 }
 
 /**
@@ -26,14 +28,14 @@ export async function readmit(
   request: JoinRequest,
 ): Promise<bigint | undefined> {
   const { peerUrls, membershipId } = request
-  const roster = await readRoster(store)
+  const roster = await readRoster(store, request)
   const add = async () => {
     rejectDeparted(roster, request)
     // As for a replacement, the only credential of a peer without a certificate is a URL that the operator has chosen.
     const isAdmitted =
       acceptsAnonymousPeers(configuration) && store.auth.status(asProgram).enabled
         ? roster.expected.some((each) => peerUrls.every((url) => each.peerUrls.includes(url)))
-        : isAmong(roster.expected, request) || hasLostNobody(roster, request)
+        : isAmong(roster.expected, request) || hasLostNobody(roster)
     if (isAdmitted) return store.cluster.readmitMember(peerUrls, membershipId)
     throw new MetastoreError(
       'permission-denied',
@@ -48,22 +50,24 @@ export async function requireNotRemoved(
   store: ReplicatedStore,
   request: JoinRequest,
 ): Promise<void> {
-  const roster = await readRoster(store)
+  const roster = await readRoster(store, request)
   rejectDeparted(roster, request)
   const isKnown = isAmong(roster.expected, request) || request.certificateName === request.replaces
-  if (isKnown || namesEveryRemoval(roster, request)) return
+  if (isKnown || roster.namesEveryRemoval) return
   throw new MetastoreError(
     'permission-denied',
     "the cluster cannot tell this machine from a removed one, because it has no member's name or peer URL",
   )
 }
 
-async function readRoster(store: ReplicatedStore): Promise<Roster> {
+async function readRoster(store: ReplicatedStore, request: JoinRequest): Promise<Roster> {
   const members = await store.members({ linearizable: true })
   const expected = expectedMachines(members, decodeAncestry(store.recorded.ancestry)?.at(-1))
   return {
     expected,
-    departed: departedMachines(await store.cluster.members.listRemoved(), expected),
+    departed: departedMachines(store.cluster.members.listRemoved(), expected),
+    namesEveryRemoval:
+      !request.isClusterRestored && !(await store.cluster.members.hasNamelessRemoval()),
   }
 }
 
@@ -75,11 +79,6 @@ function rejectDeparted({ departed, expected }: Roster, request: JoinRequest): v
 }
 
 /** Then an unknown machine can only be a new one, as from `cert member`. */
-function hasLostNobody(roster: Roster, request: JoinRequest): boolean {
-  return roster.departed.length === 0 && namesEveryRemoval(roster, request)
-}
-
-/** A restore drops the records of removed members. Each recovery leaves a nameless one, as does a removal by 0.10.0. */
-function namesEveryRemoval({ departed }: Roster, { isClusterRestored }: JoinRequest): boolean {
-  return departed.every(({ name }) => name !== '') && !isClusterRestored
+function hasLostNobody({ departed, namesEveryRemoval }: Roster): boolean {
+  return departed.length === 0 && namesEveryRemoval
 }

@@ -55,6 +55,8 @@ export interface AuthContents {
   readonly roles: readonly Role[]
   /** The row of `removed-users.ts`. Only backups carry it here, and some lack it. */
   readonly removedNames?: Buffer | undefined
+  /** Likewise, the row of `removed-machines.ts`. */
+  readonly removedMachines?: Buffer | undefined
 }
 
 /** Notified of changes that affect tokens and permissions. */

@@ -1,18 +1,24 @@
 // The users and roles that a recovery puts in place of those of its source.
 
 import { Access } from '../../../wire/index.js'
-import { removedUsersRow } from '../rows/rows.js'
+import { removedMachinesRow, removedUsersRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
 import type { AuthContents } from './auth-table.js'
 
 export function withRemovedNames(auth: AuthContents, rows: Pick<Stage, 'get'>): AuthContents {
-  return { ...auth, removedNames: rows.get(removedUsersRow) }
+  const removedNames = rows.get(removedUsersRow)
+  const removedMachines = rows.get(removedMachinesRow)
+  return {
+    ...auth,
+    ...(removedNames && { removedNames }),
+    ...(removedMachines && { removedMachines }),
+  }
 }
 
 /** The result has password hashes. */
-export function encodeAccess({ users, roles, removedNames, ...status }: AuthContents): Buffer {
+export function encodeAccess({ users, roles, removedNames, ...rest }: AuthContents): Buffer {
   const lists = { users: [...users], roles: [...roles], ...(removedNames && { removedNames }) }
-  return Access.encode(Access.create({ ...status, ...lists }))
+  return Access.encode(Access.create({ ...rest, ...lists }))
 }
 
 export function decodeAccess(bytes: Buffer): AuthContents {

@@ -56,6 +56,7 @@ import {
 import type { Steps } from '../steps.js'
 import { encodeLease } from '../tables/lease-table.js'
 import { recordAttributes, recordMembership } from '../tables/member-record.js'
+import { decodeRemovedMachines, rememberRemovedMachines } from '../tables/removed-machines.js'
 import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollback-plan.js'
 import { requireBoundedScan } from '../writes/scan-limit.js'
 import { executeTxn } from '../writes/txn.js'
@@ -256,6 +257,7 @@ export function applyRaiseRevision(
   stage.set(revisionGapsRow, gaps.encode())
   if (access !== undefined) {
     rememberRemovedUsersOf(stage, access.removedNames)
+    rememberRemovedMachines(stage, decodeRemovedMachines(access.removedMachines))
     // A backup may have no record of such names.
     for (const name of context.auth.overwrite(stage, access)) rememberRemovedUser(stage, name)
   }

@@ -35,7 +35,8 @@ import { KeyValue } from '../../../wire/index.js'
  *     u<name>            a user
  *     v                  the cluster's version
  *     w                  the revisions that recoveries have skipped; see `revision-gaps.ts`
- *     x<member8>         a removed member, whose ID is never reused: its last `n` row, or empty
+ *     x<member8>         a removed member, whose ID is never reused: its name if `y` has it, or empty
+ *     y                  the names and peer URLs of removed members; see `tables/removed-machines.ts`
  */
 export const alarmPrefix = 'a'
 const changePrefix = 'h'
@@ -54,6 +55,7 @@ export const requiredVersionRow = 'r'
 export const quotaRow = 's'
 export const clusterVersionRow = 'v'
 export const revisionGapsRow = 'w'
+export const removedMachinesRow = 'y'
 export const downgradeRow = 'd'
 export const authRow = 'e'
 export const rolePrefix = 't'

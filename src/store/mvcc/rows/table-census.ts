@@ -8,6 +8,7 @@ import {
   metaRow,
   prefixOwnerRow,
   quotaRow,
+  removedMachinesRow,
   removedUsersRow,
   requiredVersionRow,
   revisionGapsRow,
@@ -28,6 +29,7 @@ const singleRows = [
   quotaRow,
   clusterVersionRow,
   revisionGapsRow,
+  removedMachinesRow,
 ]
 
 /** Checks that a scan of all rows has returned those with fixed names. @throws MetastoreError `disk-failed` */

@@ -3,6 +3,7 @@ import type { Engine } from '../../engine/engine.js'
 import { readTable } from '../rows/row-reader.js'
 import { memberRow, removedMemberPrefix, removedMemberRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
+import { rememberRemovedMachines } from './removed-machines.js'
 
 /**
  * The member's locally applied record. Undefined for an initial member that has not published yet.
@@ -21,11 +22,11 @@ export function isRemovedMember(engine: Pick<Engine, 'get'>, memberId: bigint): 
   return engine.get(removedMemberRow(memberId)) !== undefined
 }
 
-/** The last record of each removed member. It is blank if a release before 0.11.0 applied the removal. */
-export async function readRemovedMembers(engine: Pick<Engine, 'view'>): Promise<PublishMember[]> {
+/** Whether a removed member is missing from the removed machines: it never started, or a release before 0.11.0 removed it. */
+export async function hasNamelessRemoval(engine: Pick<Engine, 'view'>): Promise<boolean> {
   const view = engine.view()
   try {
-    return await readTable(view, removedMemberPrefix, ({ value }) => PublishMember.decode(value))
+    return (await readTable(view, removedMemberPrefix, ({ value }) => value.length)).includes(0)
   } finally {
     view.close()
   }
@@ -45,10 +46,12 @@ export function recordAttributes(stage: Stage, published: PublishMember): void {
 export function recordMembership(stage: Stage, { members }: ChangeMembers): void {
   for (const { memberId, name = '', peerUrls, removed, replacedId } of members) {
     if (removed) {
-      const last = stage.get(memberRow(memberId)) ?? stage.get(removedMemberRow(memberId))
-      const given = PublishMember.encode(PublishMember.create({ name, peerUrls }))
+      const last = recordedMember(stage, memberId)
+      const machine = last?.name ? { name: last.name, peerUrls: last.peerUrls } : { name, peerUrls }
+      if (machine.name !== '') rememberRemovedMachines(stage, [machine])
       stage.delete(memberRow(memberId))
-      stage.set(removedMemberRow(memberId), last?.length ? last : given)
+      if (machine.name !== '' || !isRemovedMember(stage, memberId))
+        stage.set(removedMemberRow(memberId), Buffer.from(machine.name))
     } else {
       const record = recordedMember(stage, memberId) ?? PublishMember.create({ memberId })
       stage.set(memberRow(memberId), PublishMember.encode({ ...record, peerUrls, replacedId }))

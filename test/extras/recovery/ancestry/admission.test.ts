@@ -6,8 +6,8 @@ import {
 
 const machine = (name: string, host = name) => ({ name, peerUrls: [`https://${host}:2380`] })
 const expected = [machine('a'), machine('b'), machine('e', 'd')]
-// b has moved, e has been given the address of d, and one member never started.
-const removed = [machine('c'), machine('d'), machine('b', 'old'), machine('', 'unused')]
+// b has moved, and e has been given the address of d.
+const removed = [machine('c'), machine('d'), machine('b', 'old')]
 
 test.each([
   ['its own name', machine('c', 'new'), undefined, 'c'],
