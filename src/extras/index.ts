@@ -10,7 +10,7 @@ import { Fence } from './recovery/fence/fence.js'
 import { holdIfBehindBackup } from './recovery/fence/old-disk.js'
 import { publishAsSeed, writerPublication } from './recovery/fence/publish-recovery.js'
 import { loadRecovery } from './recovery/recover/load-steps.js'
-import { readmit, requireNotRemoved } from './recovery/running/readmit.js'
+import { isRemovedCertificate, readmit, requireNotRemoved } from './recovery/running/readmit.js'
 import { describeData, describeIfWaiting } from './recovery/running/recovered-peers.js'
 import { RecoveryProgress } from './recovery/running/recovery-progress.js'
 import { recoverySourcesOf } from './recovery/running/recovery-sources.js'
@@ -38,6 +38,7 @@ export const extras: MemberExtras = {
   describeData,
   readmit,
   requireNotRemoved,
+  isRemovedCertificate,
   attach(startup, peers, rejections) {
     const { configuration, environment, problems } = startup
     const memory = new ArchiveMemory(startup)

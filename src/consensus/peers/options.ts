@@ -1,4 +1,4 @@
-import type { ConnectionOptions } from 'node:tls'
+import type { ConnectionOptions, PeerCertificate } from 'node:tls'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Address } from '../../base/network/address.js'
 import type { Random } from '../../base/random.js'
@@ -39,6 +39,8 @@ export interface PeerNetworkOptions {
   readonly ownUrls?: () => readonly string[]
   /** Whether the member was removed, in which case it is rejected. Defaults to false. */
   readonly isRemoved?: (id: MemberId) => boolean
+  /** Whether to reject every call but Describe that presents this certificate. Defaults to false. */
+  readonly isRemovedCertificate?: (certificate: PeerCertificate) => boolean
   /**
    * Whether to reject the caller's requests and proposals. Its Raft messages are still delivered,
    * because it may be a leader unknown to this member. By default, all callers are trusted.
@@ -56,11 +58,11 @@ export interface PeerNetworkOptions {
   readonly onRemoved?: (dialed: MemberId, isStranger: boolean) => void
   /**
    * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
-   * yet known. `certificateName` is the common name of the caller's verified certificate.
+   * yet known. `certificate` is the caller's verified one.
    */
   readonly describeCluster?: (
     request: PeerClusterRequest,
-    certificateName?: string,
+    certificate?: PeerCertificate,
   ) => Promise<PeerCluster | undefined>
   /** Called periodically with the round-trip time to a peer. */
   readonly onRoundTrip?: (peer: MemberId, durationMs: number) => void
@@ -131,7 +133,11 @@ export function settingsOf(options: PeerNetworkOptions): PeerSettings {
   const { onSent = () => {}, onReceived = () => {}, onRemoved = () => {} } = options
   const { ownUrls = () => [], isRemoved = () => false, isUntrusted = () => false } = options
   const { describeCluster = () => Promise.resolve(undefined) } = options
-  const { directoryId = () => 0n, accepts = () => true } = options
+  const {
+    directoryId = () => 0n,
+    accepts = () => true,
+    isRemovedCertificate = () => false,
+  } = options
   const resolver = new NameResolver(clock, options.nameSources)
   const { tlsFailures = new Map<bigint, string>() } = options
   const usesTls = options.tls !== undefined
@@ -157,6 +163,7 @@ export function settingsOf(options: PeerNetworkOptions): PeerSettings {
     ...membership,
     directoryId,
     accepts,
+    isRemovedCertificate,
   }
 }
 

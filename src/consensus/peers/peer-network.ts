@@ -51,6 +51,7 @@ export class PeerNetwork {
       settings: this.#settings,
       callers: {
         isRemoved: this.#settings.isRemoved,
+        isRemovedCertificate: this.#settings.isRemovedCertificate,
         admits: (id, urls) => this.#peers.has(id) || this.#introduce(id, urls),
       },
       receiverOf: (groupId) => this.#groups.get(groupId)?.receiver,
@@ -105,6 +106,7 @@ export class PeerNetwork {
       if (known !== undefined) known.setAddresses(addresses)
       else this.#peers.set(id, new Peer(this.#settings, id, addresses, this.#listener))
     }
+    this.#handlers.abortRemovedCertificates()
   }
 
   /** Whether the member is connected, in either direction. A lost connection may not have been detected yet. */

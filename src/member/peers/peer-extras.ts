@@ -1,10 +1,11 @@
 import type { ReplicatedStore } from '../../store/index.js'
 import type { PeerCluster, PeerClusterRequest, PeerHistory } from '../../wire/index.js'
+import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { IdentifiedStartup } from '../startup.js'
+import type { CallerCertificate } from './caller-certificate.js'
 
 export interface JoinRequest extends PeerClusterRequest {
-  /** The common name of the caller's verified certificate. */
-  readonly certificateName: string | undefined
+  readonly certificate: CallerCertificate | undefined
   /** Whether the cluster that is asked began with restored data. */
   readonly isClusterRestored: boolean
 }
@@ -35,4 +36,10 @@ export interface PeerExtras {
   ) => Promise<bigint | undefined>
   /** @throws MetastoreError `permission-denied` if the request may come from a removed member's machine */
   readonly requireNotRemoved: (store: ReplicatedStore, request: JoinRequest) => Promise<void>
+  /** Whether it is a removed member's, and neither one of `members` nor an awaited one could have it. */
+  readonly isRemovedCertificate: (
+    store: ReplicatedStore,
+    members: readonly ClusterMember[],
+    certificate: CallerCertificate,
+  ) => boolean
 }

@@ -19,6 +19,8 @@ import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { PeerConnections } from '../environment.js'
 import type { IdentifiedStartup } from '../startup.js'
 import { createsCluster, startsEmpty } from '../startup.js'
+import { callerCertificate } from './caller-certificate.js'
+import { CertificateGate } from './certificate-gate.js'
 import {
   acceptsAnonymousPeers,
   listenForPeers,
@@ -54,6 +56,7 @@ export class PeerHost {
   /** Whether the latest start decision was to create a cluster. */
   #mayCreate: boolean
   readonly #identityGate: IdentityGate
+  readonly #certificates: CertificateGate
   readonly #network: PeerConnections
   readonly #members: KnownMembers
   readonly #options: PeerHostOptions
@@ -67,6 +70,7 @@ export class PeerHost {
     const members = new KnownMembers(options)
     this.#options = options
     this.#members = members
+    this.#certificates = new CertificateGate(options, members)
     // Only a decision to create one leaves the empty directory of a cluster of one.
     this.#mayCreate = createsCluster(start) || (hasData && identity.initialMembers.length === 1)
     const identityGate = new IdentityGate({
@@ -97,6 +101,7 @@ export class PeerHost {
       peers: members.peers,
       ownUrls: () => members.ownUrls,
       isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
+      isRemovedCertificate: (shown) => this.#certificates.rejects(shown),
       isUntrusted: (id) => members.isUntrusted(id),
       keepsUntrusted: () =>
         quorumNeedsOldLinks(
@@ -114,10 +119,10 @@ export class PeerHost {
       accepts: (from, directoryId, groupId) =>
         !members.mayBeRemoved(from) &&
         (identityGate.accepts(from, directoryId) || groupId === processGroupId),
-      describeCluster: (request, certificateName) =>
+      describeCluster: (request, shown) =>
         this.#describe({
           ...request,
-          certificateName,
+          certificate: shown && callerCertificate(shown, options.tls.peers),
           isClusterRestored: this.directory.isRestored,
         }),
     })
@@ -257,6 +262,7 @@ export class PeerHost {
 
   /** Cancels in-flight requests. Idempotent. */
   async close(): Promise<void> {
+    this.#certificates.close()
     // The store is closed by now, so peers must not be served while a file is written.
     await Promise.all([this.#identityGate.close(), this.requests.close(), this.#network.close()])
   }

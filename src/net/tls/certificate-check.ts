@@ -1,5 +1,6 @@
-import type { X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
+import type { PeerCertificate } from 'node:tls'
 import { chainOf, commonNameOf } from './certificate-fields.js'
 import { isRevoked } from './lost-trust.js'
 import type { RevokedSerialNumbers } from './revocation-list.js'
@@ -30,14 +31,27 @@ export function problemOf(
       return 'has a common name that is not allowed'
     }
   }
-  if (allowedHosts?.some((host) => isFor(certificate, host)) === false) {
+  if (allowedHosts?.some((host) => isValidFor(certificate, host)) === false) {
     return 'is not valid for any of the allowed hosts'
   }
   return undefined
 }
 
-function isFor(certificate: X509Certificate, host: string): boolean {
+/** Only the subject alternative names count. */
+export function isValidFor(certificate: X509Certificate, host: string): boolean {
   const found =
     isIP(host) === 0 ? certificate.checkHost(host, { subject: 'never' }) : certificate.checkIP(host)
   return found !== undefined
+}
+
+/** Only the result of `guardPeerCertificate` has the certificate's issuers. */
+export function x509Of(
+  shown: PeerCertificate & { certificate?: X509Certificate },
+): X509Certificate {
+  return shown.certificate ?? new X509Certificate(shown.raw)
+}
+
+/** Compares with the first certificate of a PEM chain. */
+export function hasHostsOf(certificate: X509Certificate, chain: Buffer): boolean {
+  return certificate.subjectAltName === new X509Certificate(chain).subjectAltName
 }

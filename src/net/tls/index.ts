@@ -1,3 +1,4 @@
+export { hasHostsOf, isValidFor, x509Of } from './certificate-check.js'
 export {
   type CredentialFile,
   type CredentialFiles,

@@ -1,17 +1,10 @@
-import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
-import {
-  type ConnectionOptions,
-  checkServerIdentity,
-  connect,
-  type PeerCertificate,
-  type TLSSocket,
-} from 'node:tls'
+import { type ConnectionOptions, checkServerIdentity, connect, type TLSSocket } from 'node:tls'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import { messageOf } from '../../base/errors/errors.js'
 import type { Address } from '../../base/network/address.js'
 import { setImmediate } from '../../base/time/timers.js'
-import { type CertificateCheck, problemOf } from './certificate-check.js'
+import { type CertificateCheck, problemOf, x509Of } from './certificate-check.js'
 import { guardPeerCertificate } from './certificate-fields.js'
 import type { Credentials } from './credentials.js'
 import { retryServerVerification } from './issuer-search.js'
@@ -53,12 +46,10 @@ export function connectionOptions(
   const { clientContext, revokedSerialNumbers } = credentials.current
   return {
     ...clientContext,
-    checkServerIdentity: (host, shown: PeerCertificate & { certificate?: X509Certificate }) => {
+    checkServerIdentity: (host, shown) => {
       const error = checkServerIdentity(host, shown)
       if (error !== undefined) return error
-      // Only the one from guardPeerCertificate has its issuers, which may be revoked too.
-      const certificate = shown.certificate ?? new X509Certificate(shown.raw)
-      const problem = problemOf(certificate, check, revokedSerialNumbers)
+      const problem = problemOf(x509Of(shown), check, revokedSerialNumbers)
       return problem === undefined ? undefined : new Error(`the remote certificate ${problem}`)
     },
   }

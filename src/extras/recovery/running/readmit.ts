@@ -4,11 +4,19 @@ import { decodeAncestry } from '../../../archive/format/index.js'
 import { asProgram } from '../../../base/caller.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import type { CallerCertificate } from '../../../member/peers/caller-certificate.js'
 import { acceptsAnonymousPeers } from '../../../member/peers/peer-connections.js'
 import type { JoinRequest } from '../../../member/peers/peer-extras.js'
 import type { ConnectedStartup } from '../../../member/startup.js'
-import type { ReplicatedStore } from '../../../store/index.js'
-import { departedMachines, expectedMachines, findDeparted, isAmong } from '../ancestry/admission.js'
+import type { MemberInfo, ReplicatedStore } from '../../../store/index.js'
+import {
+  couldHave,
+  departedMachines,
+  expectedMachines,
+  findDeparted,
+  findDepartedOwner,
+  isAmong,
+} from '../ancestry/admission.js'
 import type { Machine } from '../ancestry/offers.js'
 
 interface Roster {
@@ -52,7 +60,8 @@ export async function requireNotRemoved(
 ): Promise<void> {
   const roster = await readRoster(store, request)
   rejectDeparted(roster, request)
-  const isKnown = isAmong(roster.expected, request) || request.certificateName === request.replaces
+  const isKnown =
+    isAmong(roster.expected, request) || request.certificate?.name === request.replaces
   if (isKnown || roster.namesEveryRemoval) return
   throw new MetastoreError(
     'permission-denied',
@@ -60,9 +69,25 @@ export async function requireNotRemoved(
   )
 }
 
+export function isRemovedCertificate(
+  store: ReplicatedStore,
+  members: readonly Machine[],
+  certificate: CallerCertificate,
+): boolean {
+  // This runs for every peer request, so a member's does not read the store.
+  if (members.some((each) => couldHave(each, certificate))) return false
+  const removed = store.cluster.members.listRemoved()
+  if (removed.length === 0) return false
+  const expected = [...members, ...expectedIn(store, store.cluster.members.list())]
+  return findDepartedOwner(departedMachines(removed, expected), expected, certificate) !== undefined
+}
+
+function expectedIn({ recorded }: ReplicatedStore, members: readonly MemberInfo[]): Machine[] {
+  return expectedMachines(members, decodeAncestry(recorded.ancestry)?.at(-1))
+}
+
 async function readRoster(store: ReplicatedStore, request: JoinRequest): Promise<Roster> {
-  const members = await store.members({ linearizable: true })
-  const expected = expectedMachines(members, decodeAncestry(store.recorded.ancestry)?.at(-1))
+  const expected = expectedIn(store, await store.members({ linearizable: true }))
   return {
     expected,
     departed: departedMachines(store.cluster.members.listRemoved(), expected),
