@@ -76,5 +76,5 @@ async function perform(stage: Stage, scenario: Scenario, seed: number): Promise<
   for (const name of site.names) site.machine(name).disk.capacityBytes = Infinity
   await operator.finish()
   for (const program of programs) await program.finish()
-  await checkRemoved(stage, seed)
+  await checkRemoved(stage, seed, (name, ...operands) => steps[name].run(stage, ...operands))
 }

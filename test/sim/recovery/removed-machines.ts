@@ -25,22 +25,47 @@ export function noteRemoval(site: Site, name: string): void {
   removed.set(site, (removed.get(site) ?? new Map()).set(name, machine))
 }
 
+type RunStep = (name: string, ...operands: string[]) => Promise<void>
+
 /** Call once the cluster is healthy. Each removed machine tries the manual's ways to join. */
-export async function checkRemoved(stage: Stage, seed: number): Promise<void> {
-  const { site, oracle, operator } = stage
-  if (oracle.violations.size > 0 || oracle.serving.length !== site.names.length) return
+export async function checkRemoved(stage: Stage, seed: number, run: RunStep): Promise<void> {
+  const { site } = stage
+  if (!isHealthy(stage)) return
   // Few scenarios remove a member themselves.
-  const last = site.names.at(-1)
-  if (seed % 4 === 2 && site.names.length > 2 && (await operator.remove(last, site.names[0]))) {
-    site.machine(last).kill()
-    noteRemoval(site, last)
-    site.retire(last)
-  }
+  const latest = seed % 4 === 2 ? await removeAndRestore(stage, seed, run) : undefined
+  if (!isHealthy(stage)) return
   for (const [name, machine] of removed.get(site) ?? [])
-    if (!site.names.includes(name)) await tryToReturn(stage, name, machine)
+    if (!site.names.includes(name)) await tryToReturn(stage, name, machine, name === latest)
 }
 
-async function tryToReturn({ site, oracle }: Stage, name: string, { host, disk }: Removed) {
+function isHealthy({ site, oracle }: Stage): boolean {
+  return oracle.violations.size === 0 && oracle.serving.length === site.names.length
+}
+
+/** Removes a member, and restores a copy that has the removal. Returns the member's name. */
+async function removeAndRestore({ site, oracle, operator }: Stage, seed: number, run: RunStep) {
+  // A replacement needs a quorum among the rest.
+  if (site.names.length === 3) await run('grow')
+  await operator.finish()
+  const last = site.names.at(-1)
+  if (site.names.length < 3) return undefined
+  await run('shrink', last)
+  await site.wait(6000)
+  if (site.has('backup') && seed % 8 === 2) await run('restore-archive')
+  else for (const name of ['snapshot', 'restore-file']) await run(name)
+  await site.settle()
+  await oracle.observe()
+  await operator.finish()
+  return last
+}
+
+/** @param isOnRecord whether no restore can have lost the removal */
+async function tryToReturn(
+  { site, oracle }: Stage,
+  name: string,
+  { host, disk }: Removed,
+  isOnRecord: boolean,
+) {
   const machine = site.cluster.machine(host)
   const [first] = site.names
   const others = site.flagsOf(first).findLast((flag) => flag.startsWith('--initial-cluster='))
@@ -75,6 +100,15 @@ async function tryToReturn({ site, oracle }: Stage, name: string, { host, disk }
   await site.wait(4000)
   machine.wipeDisk()
   await attempt('--replace', `--replace=${down}`)
+  if (!isOnRecord) return
+  machine.wipeDisk()
+  const moved = others.replace(peerUrlOf(site.machine(down).name), peerUrlOf(host))
+  await attempt(
+    `--replace as ${down} after a restore`,
+    `--replace=${down}`,
+    `--name=${down}`,
+    moved,
+  )
 }
 
 export const removalBugs: readonly ExplorerBug[] = [
