@@ -150,6 +150,7 @@ test('a removed machine cannot replace a member that is down', async () => {
   await cluster.advance(5000)
   cluster.launch('d', ['--replace=b'])
   expect((await cluster.exited('d')).message).toMatch(/d was removed.*metastore member add d/s)
+  await expect(askToJoin(site, 'x')).rejects.toThrow('does not expect')
   cluster.launch('b', ['--replace=b'])
   await site.expectVoters([...'abc'])
 })
