@@ -488,7 +488,7 @@ test("a damaged member's file or plan is not quoted", async () => {
   const text = read('a/metastore.yaml')
   const withToken = (value: string) =>
     writeFileSync(pathOf('a/metastore.yaml'), text.replace(/(?<=cluster-token: ).*/, value))
-  withToken('"hush')
+  withToken('*hush')
   expect(await rejects('cert member b=10.0.0.2')).toContain('invalid YAML')
   writeFileSync(pathOf('admin/cluster.json'), '{"token": hush}')
   expect(await rejects('cert client shop')).toContain('not valid JSON')

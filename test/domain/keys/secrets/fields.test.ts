@@ -47,3 +47,10 @@ it.each([
 ])('does not pair the fields of different entries in %j', (value) => {
   expect(maskSecrets('a', value)).toBeUndefined()
 })
+
+it('masks text whole beyond four levels of JSON strings', () => {
+  const nested = (levels: number): string =>
+    levels === 0 ? 'port = 1\nhost = a' : JSON.stringify({ a: nested(levels - 1) })
+  expect(maskSecrets('a', nested(4))).toBeUndefined()
+  expect(maskSecrets('a', nested(5))).toContain('********')
+})
