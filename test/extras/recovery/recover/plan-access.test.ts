@@ -100,6 +100,18 @@ test('a backup that cannot be read stops a source with users, and damage does no
   expect(planWith({ local: { kind: 'damaged' } }, true, source).action).toBe('seed')
 })
 
+test('so does a member that is ahead, or a backup that has moved', () => {
+  const [source, { history }] = [copy('x', 'source', 3), copy('x', 'b', 9)]
+  const peers = [{ kind: 'data', name: 'b', history }]
+  expect(planWith({ peers }, true, source).next).toContain(
+    'check member b, which may have later changes',
+  )
+  expect(planWith({ peers }, true, copy('x', 'source', 9)).action).toBe('seed')
+  expect(planWith({ named: { abandoned: { url: '/new' } } }, true, source).next).toContain(
+    'check the backup at /new, which has replaced the abandoned one',
+  )
+})
+
 test("another cluster's data does not turn authentication off", () => {
   const of = (id: bigint, state: AccessState) => ({
     ...state,
@@ -123,6 +135,7 @@ test('a cluster that came back empty does not open the store', () => {
   expect(plan(true, source, empty).action).toBe('seed')
   expect(plan(false, source, empty).action).toBe('seed')
   expect(plan(true, source, empty, copy('x', 'end', 9)).access.comparedWith).toBe('end')
+  expect(planWith({ backup: { kind: 'locked' } }, true, source, empty).action).toBe('reject')
 })
 
 test('a cluster without keys still counts if it requires a login', () => {
