@@ -418,7 +418,9 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     this.#movedBackFrom.delete(partition)
     if (from === undefined || (from === to && gap === undefined)) return
     const position = { offset: to, epochs }
-    if (to <= from) {
+    // A restored offset from before a rewind can be ahead, although no record has expired.
+    const hasExpired = to > from && gap !== undefined && gap.to > gap.from
+    if (!hasExpired) {
       this.#deliveries?.rewind(partition, position)
       // Before the program is told, so that its next start continues here even if it throws.
       const committed = this.#processed.get(partition)?.offset ?? 0
@@ -426,22 +428,22 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     }
     const { onGap } = this.#options
     if (onGap !== undefined) onGap({ partition, from, to })
-    else this.#report({ partition, from, to }, isEstimate === true)
+    else this.#report({ partition, from, to }, hasExpired, isEstimate === true)
     if (gap !== undefined) this.#pass(partition, position)
   }
 
   /** One restore can rewind many partitions, so a run only warns of those that it has not read. */
-  #report({ partition, from, to }: RecordGap, isEstimate: boolean): void {
+  #report({ partition, from, to }: RecordGap, hasExpired: boolean, isEstimate: boolean): void {
     const name = this.#nameOf(partition)
-    const isResumable = to <= from && this.#stored !== undefined
+    const isResumable = !hasExpired && this.#stored !== undefined
+    const move = to > from ? 'was restored to after' : 'was rewound to before'
     if (isResumable && !isEstimate && !this.#touched.has(partition)) {
-      warn(`${name} was rewound to before offset ${from}: the consumer continues at offset ${to}`)
+      warn(`${name} ${move} offset ${from}: the consumer continues at offset ${to}`)
       return
     }
-    const problem =
-      to > from
-        ? `no longer has offsets ${from} to ${to - 1}`
-        : `was rewound to before offset ${from}`
+    const problem = hasExpired
+      ? `no longer has offsets ${from} to ${to - 1}`
+      : `${move} offset ${from}`
     const remedy = isResumable ? 'pass onGap, or start the consumer again,' : 'pass onGap'
     const message = `${name} ${problem}: ${remedy} to continue at offset ${to}`
     throw new MetastoreError('offset-out-of-range', message)

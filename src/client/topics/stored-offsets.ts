@@ -34,6 +34,8 @@ export class StoredOffsets {
   readonly #owner = randomUUID()
   /** Unless a restore intervenes, the key has these positions or later ones. */
   #known = new Map<number, Position>()
+  /** Marks the positions of the last confirmed write, and those sent or followed since. Any other is older. */
+  #expected = new Set<string>()
   #revision = 0
   #isOwner = false
 
@@ -95,8 +97,7 @@ export class StoredOffsets {
     for (;;) {
       const sent = new Map(positions)
       // The write may apply although it fails.
-      for (const [partition, position] of sent)
-        if (hasMovedBack(this.#known.get(partition), position)) this.#known.set(partition, position)
+      this.#expect(sent)
       // `snapshot restore` can reuse revisions, so the comparison may hold for another value.
       const success = [putOp({ key, value: this.#encode(topic, sent), prevKv: true })]
       const request = { compare: [isAtRevision(key, this.#revision)], success, failure }
@@ -104,8 +105,11 @@ export class StoredOffsets {
       const { succeeded, header, responses = [] } = response
       if (succeeded) {
         this.#revision = header?.revision ?? 0
+        const hasMoved = this.#followBack(topic, responses[0]?.responsePut?.prevKv)
         this.#isOwner = true
-        if (this.#followBack(topic, responses[0]?.responsePut?.prevKv)) continue
+        this.#expected = new Set()
+        this.#expect(sent)
+        if (hasMoved) continue
         this.#known = sent
         return
       }
@@ -118,19 +122,35 @@ export class StoredOffsets {
     }
   }
 
-  /** Returns whether any offset has moved back. */
+  #expect(sent: Positions): void {
+    for (const [partition, position] of sent) {
+      this.#expected.add(markOf(partition, position))
+      if (hasMovedBack(this.#known.get(partition), position)) this.#known.set(partition, position)
+    }
+  }
+
+  /** A position from before a rewind is older than the known one, although its offset may not be lower. */
+  #isOlder(partition: number, position: Position | undefined): boolean {
+    if (hasMovedBack(this.#known.get(partition), position)) return true
+    // Until the takeover, the predecessor may still advance.
+    if (!this.#isOwner || position === undefined) return false
+    return !this.#expected.has(markOf(partition, position))
+  }
+
+  /** Returns whether any position has moved back to an older one. */
   #followBack({ topicId }: StoredTopic, found: KeyValue | undefined): boolean {
     const stored = found && parseOffsets(found.value.toString())
     if (stored === undefined || (stored.topicId === topicId && stored.isDeleted)) return false
     // A value from before the topic was re-created has none of its offsets.
     const positions: Positions = stored.topicId === topicId ? positionsIn(stored) : new Map()
-    const moved = [...this.#known].filter(([partition, known]) =>
-      hasMovedBack(known, positions.get(partition)),
-    )
-    for (const [partition] of moved) {
+    const moved = [...this.#known.keys()].filter((each) => this.#isOlder(each, positions.get(each)))
+    for (const partition of moved) {
       const position = positions.get(partition)
       if (position === undefined) this.#known.delete(partition)
-      else this.#known.set(partition, position)
+      else {
+        this.#known.set(partition, position)
+        this.#expected.add(markOf(partition, position))
+      }
       this.#onMovedBack(partition, position)
     }
     return moved.length > 0
@@ -163,7 +183,7 @@ export class StoredOffsets {
       checksums: byPartition(({ offset, checksum }) =>
         checksum === undefined ? undefined : ([offset, checksum] as const),
       ),
-      epochs: byPartition(({ offset, epochs }) => epochs.findLast((it) => it.offset < offset)?.id),
+      epochs: byPartition(epochIdOf),
     }
     return Buffer.from(JSON.stringify(stored))
   }
@@ -174,6 +194,16 @@ export class StoredOffsets {
     const message = `${quote(this.#name)} does not contain consumer offsets: undo the change that overwrote them, or to start afresh, delete it or use another name`
     throw new MetastoreError('value-unreadable', message)
   }
+}
+
+/** The epoch of the record before a position. */
+function epochIdOf({ offset, epochs }: Position): string | undefined {
+  return epochs.findLast((it) => it.offset < offset)?.id
+}
+
+/** Identifies a position by all that the key stores of it. */
+function markOf(partition: number, position: Position): string {
+  return JSON.stringify([partition, position.offset, position.checksum, epochIdOf(position)])
 }
 
 function positionsIn({ offsets, checksums, epochs }: StoredValue): Map<number, Position> {

@@ -35,3 +35,58 @@ test("a consumer keeps its name when a restore brings back its predecessor's off
   await save(successor, 4)
   await expect(save(stored, 5)).rejects.toMatchObject({ code: 'revision-mismatch' })
 })
+
+const at = (offset: number, checksum?: number, id = '') => ({
+  offset,
+  checksum,
+  epochs: [{ id, offset: 0 }],
+})
+
+function offsetsIn({ store }: Awaited<ReturnType<typeof createMetastore>>) {
+  const [positions, moves, faults] = [new Map(), [], { losesResponses: false }]
+  const txn = async (request) => {
+    const response = await store.txn(request)
+    if (faults.losesResponses) throw new Error('lost')
+    return response
+  }
+  const calls = { txn, range: (request) => store.range(request) }
+  const context = { calls, keys: { encode: Buffer.from } } as never
+  const stored = new StoredOffsets(context, 't', 'c', (partition, to) => {
+    positions.set(partition, to)
+    moves.push(to)
+  })
+  const save = (position) => stored.save({ topicId: 1 }, positions.set(0, position))
+  return { save, check: () => stored.check({ topicId: 1 }, undefined), moves, faults }
+}
+
+test.each([
+  ['the same offset after another record', at(2, 6)],
+  ['the same offset in another epoch', at(2, 16, 'other')],
+  ['a higher offset', at(3, 7)],
+])('a consumer follows a restored position from before a rewind: %s', async (_, old) => {
+  await using server = await createMetastore()
+  const { save, check, moves } = offsetsIn(server)
+  await save(old)
+  const backup = await server.client.get('__consumers/t/c')
+  await save(at(0))
+  await save(at(2, 16))
+
+  await server.client.put('__consumers/t/c', backup)
+  await check()
+  expect(moves).toEqual([old])
+  await save(old)
+  expect(moves).toEqual([old])
+})
+
+test("neither a predecessor's progress nor an unconfirmed write counts as a restore", async () => {
+  await using server = await createMetastore()
+  await offsetsIn(server).save(at(5, 5))
+  const { save, check, moves, faults } = offsetsIn(server)
+  await save(at(2, 2))
+  faults.losesResponses = true
+  for (const position of [at(3, 3), at(0)]) await expect(save(position)).rejects.toThrow('lost')
+  await check()
+  faults.losesResponses = false
+  await save(at(1, 1))
+  expect(moves).toEqual([])
+})
