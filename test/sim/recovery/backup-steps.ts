@@ -65,7 +65,6 @@ function expireFiles({ site }: Stage, count: string): Promise<void> {
 /** Writes until retention has deleted the first files. After an even count, it stays that short. */
 async function runRetention(stage: Stage, count: string): Promise<void> {
   const { site, oracle } = stage
-  site.backup.hadRetention = true
   await restartWith(site, briefRetention)
   for (let round = 0; round < 3; round++) {
     await oracle.observe()

@@ -27,7 +27,6 @@ export class Backup {
   faultMs = -Infinity
   /** Whether any {@link audit} has found entries missing from a timeline. */
   hadGap = false
-  hadRetention = false
   /** Whether a fault or retention has changed it since `--verify` was last judged. */
   isUnverified = false
   /** The number of uploads and deletions. */

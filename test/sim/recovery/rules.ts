@@ -209,10 +209,8 @@ function findsMoment(
   const chosen = ledger.momentOf(request.to)
   if (!chosen || !hasCode(error, 'time-not-recorded')) return
   // An archive begins with a snapshot, and faults and retention can remove the earlier ones.
-  // Retention spares earlier timelines, whose snapshots then say nothing about this moment.
-  const sinceMs = backup.hadRetention
-    ? (ledger.eras.findLast(({ beganMs }) => beganMs <= chosen.atMs)?.beganMs ?? 0)
-    : 0
+  // An earlier cluster's snapshots lack what the moment's cluster has written, so they do not cover it.
+  const sinceMs = ledger.eras.findLast(({ beganMs }) => beganMs <= chosen.atMs)?.beganMs ?? 0
   const isCovered = backup.names.some((name) => {
     const storedMs = cluster.bucket.storedMs.get(name)
     return name.endsWith('.base') && sinceMs <= storedMs && storedMs < chosen.atMs
