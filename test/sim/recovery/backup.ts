@@ -33,6 +33,7 @@ export class Backup {
   changes = 0
   /** As of the last {@link audit}. */
   restored: Restored = { keys: [], records: [], holes: [] }
+  /** Includes the keys that damage inside a file hides from a restore, because a plan still lists their revisions. */
   readonly everHeld = new Set<string>()
   readonly keys = [...keys]
   /** Passed to every member that starts from now on. */
@@ -139,7 +140,11 @@ export class Backup {
     this.#hasChanged = false
     this.restored = await restoreFrom(this.reader(), writtenRange)
     this.hadGap ||= this.restored.hasGap === true
-    for (const key of this.held) this.everHeld.add(key)
+    const mended =
+      this.damaged.length > 0
+        ? await restoreFrom(this.reader(this.damaged), writtenRange)
+        : undefined
+    for (const key of [...this.held, ...(mended?.keys ?? [])]) this.everHeld.add(key)
     for (const record of this.restored.records) this.#loaded.add(record)
   }
 
