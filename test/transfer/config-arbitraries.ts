@@ -82,5 +82,5 @@ export function exported(format: ConfigFormat, pairs: readonly string[][], isTyp
     key: fromText(`p/${key}`),
     value: fromText(value),
   }))
-  return writeConfigFile(entries, { format, prefix: 'p/', isTyped })
+  return writeConfigFile(entries, { format, prefix: 'p/', isTyped, reader: 'sh' })
 }

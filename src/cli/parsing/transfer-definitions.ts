@@ -40,6 +40,13 @@ export const transferCommands = [
       flag('--typed', 'Read values as JSON, reversing import --typed'),
       requiredFlag,
       namesFlag,
+      withChoices(
+        flag(
+          '--reader <name>',
+          'With --format env, the only reader of the file: sh or compose. Allows values that other readers misread',
+        ),
+        ['sh', 'compose'],
+      ),
       expandFlag,
       flag('--mask-secrets', 'With --expand, print a preview in which secrets are masked'),
       flag('--yaml', 'Same as --format yaml'),

@@ -11,7 +11,7 @@ import type { ByteString, StoredEntry } from '../stored-entry.js'
 import { decodeUtf8 } from '../utf8.js'
 import { writeEnv } from './env-writer.js'
 import { writeProperties } from './properties-writer.js'
-import type { Writer, WriterInput } from './writer.js'
+import type { EnvReader, Writer, WriterInput } from './writer.js'
 
 /** The nested formats need the JSON parser, which is loaded on first use. */
 const nested = () => import('./nested-writers.js')
@@ -42,6 +42,7 @@ interface ConfigFileOptions {
   readonly typedHint?: string
   /** For `env` and `properties`. */
   readonly names?: NameStyle
+  readonly reader?: EnvReader
   /** Warns of settings that need `--names`, for a caller that has the flag. */
   readonly suggestsNames?: boolean
 }
@@ -49,7 +50,7 @@ interface ConfigFileOptions {
 /** @throws an error that names the keys that the format cannot represent */
 export async function writeConfigFile(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
-  { format, prefix, isTyped, typedHint, names, suggestsNames = false }: ConfigFileOptions,
+  { format, prefix, isTyped, typedHint, names, reader, suggestsNames = false }: ConfigFileOptions,
 ): Promise<{ text: string; warnings: string[] }> {
   const problems: KeyProblem[] = []
   const warnings: KeyProblem[] = []
@@ -58,6 +59,7 @@ export async function writeConfigFile(
     values,
     isTyped,
     names,
+    reader,
     suggestsNames,
     reject: (reason, ...keys) => problems.push({ keys, reason }),
     warn: (reason, ...keys) => warnings.push({ keys, reason }),

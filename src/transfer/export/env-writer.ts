@@ -2,7 +2,7 @@
 // correctly, each value gets the one that most other readers also do.
 
 import { caseWarnings, variablesOf } from '../keys/index.js'
-import { checkedText, type WriterInput } from './writer.js'
+import { checkedText, type EnvReader, type WriterInput } from './writer.js'
 
 /** Shells evaluate these when they are assigned or displayed, which can run `$(...)` in a value. */
 const evaluated =
@@ -16,9 +16,6 @@ export function writeEnv(input: WriterInput): string {
     if (input.suggestsNames) input.warn(reason, ...keys)
   }
   const lines: string[] = []
-  // Node stops at an escaped quote and takes the value's other lines for variables. At the end of
-  // the file, they cannot swallow a real one.
-  const lastLines: string[] = []
   for (const { key, name, text } of variables) {
     const value = checkedText(input, key, text)
     if (/\W/.test(name)) {
@@ -33,15 +30,22 @@ export function writeEnv(input: WriterInput): string {
     }
     if (readOnlyInBash.test(name)) input.warn('bash does not allow setting this variable', key)
     const word = quoted(value)
-    const isEscaped = word.startsWith('"') && word.length > value.length + 2
-    if (isEscaped || value.includes('\r')) input.warn("Node's --env-file misreads the value", key)
-    if (isEscaped && value.includes('`')) input.warn('Docker Compose misreads the value', key)
-    const spills = isEscaped && value.includes('"') && value.includes('\n')
-    if (spills) input.warn("Node may take the value's lines for other variables", key)
-    const section = spills ? lastLines : lines
-    section.push(`${name}=${word}\n`)
+    const misreading = misreadingOf(value, word, input.reader)
+    if (misreading !== undefined) input.reject(misreading, key)
+    lines.push(`${name}=${word}\n`)
   }
-  return lines.join('') + lastLines.join('')
+  return lines.join('')
+}
+
+/** Node stops at an escaped quote, and takes the value's other lines for variables. */
+function misreadingOf(value: string, word: string, reader: EnvReader): string | undefined {
+  if (reader === 'sh') return undefined
+  const isEscaped = word.startsWith('"') && word.length > value.length + 2
+  if (isEscaped && value.includes('`')) {
+    return 'Docker Compose and Node would misread the value; if a shell reads the file, export it with --reader sh'
+  }
+  if (reader === 'compose' || !(isEscaped || value.includes('\r'))) return undefined
+  return 'Node would misread the value; if Node does not read the file, export it with --reader sh or --reader compose'
 }
 
 function quoted(value: string): string {

@@ -1,6 +1,10 @@
 import type { FlatOptions } from '../keys/index.js'
 
+/** The only program that reads a .env file. Undefined means any of sh, Docker Compose and Node. */
+export type EnvReader = 'sh' | 'compose' | undefined
+
 export interface WriterInput extends FlatOptions {
+  readonly reader: EnvReader
   /** The stored text of each key, without the prefix. */
   readonly values: ReadonlyMap<string, string>
   /** Whether to warn of settings that need a name style. */

@@ -5,6 +5,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, describe, expect, test } from 'vitest'
+import { fromText, writeConfigFile } from '../../../src/transfer/index.js'
 import { nestKeys, toObject } from '../../../src/transfer/keys/index.js'
 import { cases } from '../../support/effort.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
@@ -23,44 +24,51 @@ const run = (program: string, ...args: string[]) =>
     maxBuffer: 2 ** 28,
   })
 
-describe('.env', async () => {
+describe('.env', () => {
   const values = fc.sample(awkwardText, cases(2000))
-  const variables = await Promise.all(
-    values.map(async (value, at) => {
-      const { warnings } = await exported('env', [['V', value]])
-      return { name: `VALUE_${at}`, value, warning: warnings.join() }
-    }),
-  )
-  const pairs = variables.map(({ name, value }) => [name, value])
-  write('.env', (await exported('env', pairs)).text)
+  const variables = values.map((value, at) => ({ name: `VALUE_${at}`, value }))
 
-  /** All values share one file, so one that a reader misreads must not disturb the others. */
-  function expectRead(read: Record<string, string>, reader: string) {
-    const promised = variables.filter(({ warning }) => !warning.includes(reader))
-    expect(promised.length).toBeGreaterThan(variables.length * 0.7)
-    const wrong = promised.filter(({ name, value }) => read[name] !== value)
-    expect(wrong.map(({ name, value }) => [value, read[name]])).toEqual([])
+  /** Writes the values that the export accepts to one file, and returns them. */
+  async function writeFor(reader?: 'sh' | 'compose'): Promise<Record<string, string>> {
+    const options = { format: 'env', prefix: '', isTyped: false, reader } as const
+    const accepted: Record<string, string> = {}
+    let file = ''
+    for (const { name, value } of variables) {
+      try {
+        file += (await writeConfigFile([{ key: name, value: fromText(value) }], options)).text
+        accepted[name] = value
+      } catch (error) {
+        expect(String(error)).toContain('would misread the value')
+      }
+    }
+    expect(Object.keys(accepted).length).toBeGreaterThan(variables.length * 0.7)
+    write('.env', file)
+    return accepted
   }
 
-  test.each(['sh', 'bash'])('%s reads every value and runs nothing', (shell) => {
+  test.each(['sh', 'bash'])('%s reads every value and runs nothing', async (shell) => {
+    await writeFor('sh')
     const words = variables.map(({ name }) => `"$${name}"`)
     write('read.sh', `set -eu; . ./.env; printf '%s\\0' ${words.join(' ')}`)
     expect(run(shell, 'read.sh').split('\0').slice(0, -1)).toEqual(values)
     expect(existsSync(join(folder.path, 'ran'))).toBe(false)
   })
 
-  test('Node reads every value without a warning', () => {
+  test('Node reads every value that is accepted by default', async () => {
+    const accepted = await writeFor()
     const output = run(process.execPath, '--env-file=.env', '-p', 'JSON.stringify(process.env)')
-    expectRead(JSON.parse(output), 'Node')
+    const { PATH: _path, HOME: _home, ...read } = JSON.parse(output)
+    expect(read).toEqual(accepted)
   })
 
-  test('Docker Compose reads every value without a warning', () => {
+  test('Docker Compose reads every value that is accepted for it', async () => {
+    const accepted = await writeFor('compose')
     const compose = resolve('.runtimes/compose/bin/docker-compose')
     expect(existsSync(compose), 'run .ci/install-runtimes compose').toBe(true)
     write('compose.yaml', 'name: test\nservices: { web: { image: none, env_file: .env } }')
     // Compose prints each `$` doubled, so that its output is a Compose file.
     const output = run(compose, 'config', '--format', 'json').replaceAll('$$', '$')
-    expectRead(JSON.parse(output).services.web.environment, 'Compose')
+    expect(JSON.parse(output).services.web.environment).toEqual(accepted)
   })
 })
 

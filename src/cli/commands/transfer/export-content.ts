@@ -66,7 +66,7 @@ export class ExportContent {
     }
     if (!this.isSingleKey) return
     if (operands[0] === '') throw configurationError('--format raw: the key must not be empty')
-    const other = (['yaml', 'typed', 'names', 'expand', 'prefix'] as const).find(
+    const other = (['yaml', 'typed', 'names', 'reader', 'expand', 'prefix'] as const).find(
       (name) => flags[name],
     )
     if (other !== undefined) throw configurationError(`--format raw cannot be used with --${other}`)

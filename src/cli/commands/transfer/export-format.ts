@@ -39,7 +39,15 @@ export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | 
   if (names !== undefined && !flatFormats.includes(format)) {
     throw configurationError(`--names ${names} requires --format ${flatFormats.join(' or ')}`)
   }
+  if (readerOf(flags) !== undefined && format !== 'env') {
+    throw configurationError('--reader requires --format env')
+  }
   return format
+}
+
+function readerOf({ reader }: Subcommand<'export'>['flags']): 'sh' | 'compose' | undefined {
+  if (reader === undefined || reader === 'sh' || reader === 'compose') return reader
+  throw configurationError(`--reader must be sh or compose, not ${quote(reader)}`)
 }
 
 /** Returns the whole file, and prints the warnings that are not in `printed`, which it updates. */
@@ -56,6 +64,7 @@ export async function configFileText(
     prefix,
     isTyped: flags.typed,
     names: nameStyleOf(flags),
+    reader: readerOf(flags),
     suggestsNames: true,
   })
   const fresh = file.warnings.filter((warning) => !printed.has(warning))
