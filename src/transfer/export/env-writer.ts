@@ -1,7 +1,7 @@
 // There is no .env standard. The shell's rules come first, and among the spellings that it reads
 // correctly, each value gets the one that most other readers also do.
 
-import { caseWarnings, variablesOf } from '../keys/index.js'
+import { caseWarnings, hasDeliberateCase, variablesOf } from '../keys/index.js'
 import { checkedText, type EnvReader, type WriterInput } from './writer.js'
 
 /** Shells evaluate these when they are assigned or displayed, which can run `$(...)` in a value. */
@@ -33,6 +33,9 @@ export function writeEnv(input: WriterInput): string {
     const misreading = misreadingOf(value, word, input.reader)
     if (misreading !== undefined) input.reject(misreading, key)
     lines.push(`${name}=${word}\n`)
+    if (input.names === undefined && key !== name && /^\w+$/.test(key) && hasDeliberateCase(key)) {
+      lines.push(`${key}=${word}\n`)
+    }
   }
   return lines.join('')
 }

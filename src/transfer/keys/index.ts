@@ -27,4 +27,12 @@ export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
 export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
 export { type ExpandOptions, ExpansionError, expandReferences } from './references.js'
 export { parseSetting } from './setting-value.js'
-export { caseWarnings, settingId, type Variable, variableNames, variablesOf } from './variables.js'
+export {
+  caseWarnings,
+  hasDeliberateCase,
+  keepsSpelling,
+  settingId,
+  type Variable,
+  variableNames,
+  variablesOf,
+} from './variables.js'

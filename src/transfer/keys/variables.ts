@@ -34,6 +34,25 @@ export interface Variable {
   readonly text: string
 }
 
+export interface NameProblem extends KeyProblem {
+  /** Set if the only fault is a character that variable names lack. */
+  readonly isOddName?: boolean
+}
+
+/**
+ * Whether `run` also sets a key as it is written, such as `http_proxy` beside `HTTP_PROXY`. Only its
+ * program knows which one it reads.
+ */
+export function keepsSpelling(key: string, names: NameStyle): boolean {
+  return names === undefined && !key.includes('/') && plainKey.test(key)
+}
+
+/** Whether a key has only its own spelling, because another one is named like it in upper case. */
+export function yieldsName(key: string, names: NameStyle, keys: ReadonlySet<string>): boolean {
+  const upper = key.toUpperCase()
+  return upper !== key && upper === upperCase(key) && keepsSpelling(key, names) && keys.has(upper)
+}
+
 /** Returns a text that is equal for two keys or names if the program takes them for one setting. */
 export function settingId(key: string, names: NameStyle): string {
   const name = namings[names ?? 'default'].rename(key)
@@ -42,21 +61,23 @@ export function settingId(key: string, names: NameStyle): string {
 
 /** Maps each key to a variable name. By default, `db/host`, `db.host` and `db-host` become `DB_HOST`. */
 export function variableNames(
-  keys: Iterable<string>,
+  keys: readonly string[],
   style?: NameStyle,
 ): {
   names: Map<string, string>
-  problems: KeyProblem[]
+  problems: NameProblem[]
 } {
   const naming = namings[style ?? 'default']
   const names = new Map<string, string>()
   const owners = new Map<string, string>()
-  const problems: KeyProblem[] = []
+  const problems: NameProblem[] = []
+  const all = new Set(keys)
   for (const key of keys) {
     const [name, id] = [naming.rename(key), settingId(key, style)]
     const owner = owners.get(id)
     const reason = nameProblem(key, naming)
-    if (reason !== undefined) problems.push({ keys: [key], reason })
+    if (reason !== undefined) problems.push({ keys: [key], reason, isOddName: key[0] !== '/' })
+    else if (yieldsName(key, style, all)) names.set(key, key)
     else if (owner !== undefined) {
       problems.push({ keys: [owner, key], reason: `these keys collide as ${excerpt(name)}` })
     } else {
@@ -71,7 +92,7 @@ export function variableNames(
 export function variablesOf(
   values: Iterable<readonly [key: string, stored: string]>,
   options: FlatOptions,
-): { variables: Variable[]; problems: KeyProblem[] } {
+): { variables: Variable[]; problems: NameProblem[] } {
   const settings = [...values].flatMap(([key, stored]) =>
     flatSettings(stored, options).map((setting) => ({
       key,
@@ -98,10 +119,15 @@ function nameProblem(key: string, { valid, extra = '' }: Naming): string | undef
   return `a variable name must start with a letter or "_", followed by ASCII letters, digits, ${extra}"_", "/", "." or "-"`
 }
 
-/** Finds the keys whose case looks deliberate, such as `TF_VAR_region`, if the style loses it. */
+/** Whether a name's case looks deliberate, as in `TF_VAR_region`, `http_proxy` or `db__host`. */
+export function hasDeliberateCase(key: string): boolean {
+  return /^[A-Z][^a-z]*[a-z]|^(?:https?|ftp|all|no)_proxy$|^npm_config_|[a-z]__[a-z]/.test(key)
+}
+
+/** Finds the keys in folders whose case looks deliberate, if the style loses it. */
 export function caseWarnings(keys: readonly string[], names: NameStyle): KeyProblem[] {
-  const deliberate = /^[A-Z][^a-z]*[a-z]|^(?:https?|ftp|all|no)_proxy$/
-  const affected = names === undefined ? keys.filter((key) => deliberate.test(key)) : []
+  const affected =
+    names === undefined ? keys.filter((key) => key.includes('/') && hasDeliberateCase(key)) : []
   const reason =
     'the variable is named in upper case; to keep the case, pass --names keep or dotnet'
   return affected.length === 0 ? [] : [{ keys: affected, reason }]

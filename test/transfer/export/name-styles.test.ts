@@ -19,12 +19,15 @@ test('a list in .properties is split for Spring, and otherwise stays JSON', asyn
   expect(await write('properties', undefined, values)).toEqual({ text, warnings })
 })
 
-test('a .env file warns of a case that is lost, and holds only names that a shell can set', async () => {
+test('a .env file keeps a deliberate case, and holds only names that a shell can set', async () => {
   const values = { TF_VAR_region: '1', 'db/maxSize': '2' }
-  expect(await write('env', undefined, values)).toEqual({
-    text: 'TF_VAR_REGION=1\nDB_MAXSIZE=2\n',
-    warnings: [expect.stringMatching(/^"p\/TF_VAR_region": .*--names keep/)],
+  expect(await write('env', undefined, { ...values, NO_PROXY: 'a', no_proxy: 'b' })).toEqual({
+    text: 'TF_VAR_REGION=1\nTF_VAR_region=1\nDB_MAXSIZE=2\nNO_PROXY=a\nno_proxy=b\n',
+    warnings: [],
   })
+  expect((await write('env', undefined, { 'Log/Level': '1' })).warnings).toEqual([
+    expect.stringMatching(/^"p\/Log\/Level": .*--names keep/),
+  ])
   expect((await write('env', 'keep', values)).text).toBe('TF_VAR_region=1\ndb_maxSize=2\n')
   await expect(write('env', 'dotnet', { 'A/B.C': '1' })).rejects.toThrow('a shell cannot set')
 })

@@ -10,6 +10,7 @@ import {
   type FlatOptions,
   isFolderMarker,
   type KeyProblem,
+  keepsSpelling,
   mergeFlat,
   settingId,
   type Variable,
@@ -97,15 +98,18 @@ function decodedLayer({ prefix, entries }: EncodedLayer): Layer {
 
 /**
  * Returns the inherited variables without credentials, overridden by each layer in turn.
+ * @param onSkipped gets the keys that no variable can be named after, even if there are none
  * @throws Error that names keys but never quotes a value
  */
 export function buildEnvironment(
   layers: readonly Layer[],
   options: EnvironmentOptions,
+  onSkipped: (problems: readonly KeyProblem[]) => void,
 ): Environment {
   const { inherited, allowed, names } = options
-  const problems: KeyProblem[] = []
-  const stored = storedVariables(layers, options, problems)
+  const { stored, problems, skipped } = storedVariables(layers, options)
+  // One flag covers both spellings of a key.
+  const permitted = names === undefined ? allowed.map((name) => name.toUpperCase()) : allowed
   const environment = new Map<string, string>()
   for (const [name, text] of Object.entries(withoutCredentials(inherited))) {
     // .NET would choose at random between two spellings of a nested name.
@@ -115,13 +119,19 @@ export function buildEnvironment(
   }
   for (const { key, name, text, isText } of stored.values()) {
     const reason =
-      loadsCode(name) && !allowed.includes(name)
+      loadsCode(name) && !permitted.includes(names === undefined ? name.toUpperCase() : name)
         ? `${name} can load code; to let a key set it, pass --allow-env ${name}`
         : valueProblem(name, text, isText)
     if (reason !== undefined) problems.push({ keys: [key], reason })
     environment.set(name, text)
   }
   if (problems.length > 0) throw new VariableError(problems)
+  // An overridden key's spelling gets the value that overrides it.
+  for (const [key] of layers.flatMap(({ entries }) => entries)) {
+    const variable = keepsSpelling(key, names) && stored.get(settingId(key, names))
+    if (variable && !stored.has(key)) environment.set(key, variable.text)
+  }
+  onSkipped(skipped)
   let bytes = 0
   for (const [name, text] of environment) bytes += sizeOf(name, text) + pointerBytes
   if (bytes <= maxEnvironmentBytes) return environment
@@ -131,12 +141,13 @@ export function buildEnvironment(
 
 type StoredVariable = Variable & { readonly isText: boolean }
 
-/** Returns the variables by their {@link settingId}. */
+/** Returns the variables by name, or for .NET by their {@link settingId}. */
 function storedVariables(
   layers: readonly Layer[],
   options: FlatOptions,
-  problems: KeyProblem[],
-): Map<string, StoredVariable> {
+): { stored: Map<string, StoredVariable>; problems: KeyProblem[]; skipped: KeyProblem[] } {
+  const problems: KeyProblem[] = []
+  const skipped: KeyProblem[] = []
   const idOf = (key: string) => settingId(key, options.names)
   const merged = mergeFlat(encodedLayers(layers), options, idOf)
   const variables = new Map<string, StoredVariable>()
@@ -145,15 +156,17 @@ function storedVariables(
       entries.map(([key, value]) => [key, value.toString()]),
       options,
     )
-    for (const { keys, reason } of mapped.problems) {
-      problems.push({ keys: keys.map((key) => prefix + key), reason })
+    for (const { keys, reason, isOddName } of mapped.problems) {
+      const list = isOddName ? skipped : problems
+      list.push({ keys: keys.map((key) => prefix + key), reason })
     }
     const binary = new Set(entries.filter(([, value]) => !isUtf8(value)).map(([key]) => key))
     for (const { key, name, text } of mapped.variables) {
-      variables.set(idOf(name), { key: prefix + key, name, text, isText: !binary.has(key) })
+      const id = options.names === 'dotnet' ? idOf(name) : name
+      variables.set(id, { key: prefix + key, name, text, isText: !binary.has(key) })
     }
   }
-  return variables
+  return { stored: variables, problems, skipped }
 }
 
 function valueProblem(name: string, text: string, isText: boolean): string | undefined {

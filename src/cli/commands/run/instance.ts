@@ -19,6 +19,7 @@ import {
   describeProblems,
   type FlatOptions,
   forgottenTyped,
+  type KeyProblem,
   type NameStyle,
   splitsValues,
 } from '../../../transfer/keys/index.js'
@@ -227,9 +228,15 @@ function environmentsOf(
 ) {
   const sources = new WeakMap<Environment, PrefixSnapshot>()
   const sourceOf = (environment: Environment) => sources.get(environment) as PrefixSnapshot
+  let lastSkipped = ''
+  const onSkipped = (problems: readonly KeyProblem[]): void => {
+    const skipped = describeProblems(problems)
+    if (skipped !== '' && skipped !== lastSkipped) warn(`the program does not get ${skipped}`)
+    lastSkipped = skipped
+  }
   const environmentOf = (snapshot: PrefixSnapshot): Environment => {
     const layers = expandedLayers(layersOf(snapshot, prefixes), options)
-    const environment = buildEnvironment(layers, options)
+    const environment = buildEnvironment(layers, options, onSkipped)
     checkSchema?.(layers)
     sources.set(environment, snapshot)
     return environment

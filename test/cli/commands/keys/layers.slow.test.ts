@@ -20,14 +20,21 @@ function consumers(...values) {
   const snapshot = stored((text) => Buffer.from(text))
   return {
     config: () => mergeSettings(settingsOf(snapshot, prefixes, { decode: String })),
+    /** Leaves out the variables that repeat another in the key's own spelling. */
     run: (options = {}) =>
       Object.fromEntries(
-        buildEnvironment(layersOf(snapshot, prefixes), {
-          inherited: {},
-          allowed: [],
-          isTyped: true,
-          ...options,
-        }),
+        [
+          ...buildEnvironment(
+            layersOf(snapshot, prefixes),
+            {
+              inherited: {},
+              allowed: [],
+              isTyped: true,
+              ...options,
+            },
+            () => {},
+          ),
+        ].filter(([name]) => name === name.toUpperCase()),
       ),
     async exported(...flags) {
       const words = ['export', ...prefixes, '--typed', '--format', ...flags]

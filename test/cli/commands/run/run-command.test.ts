@@ -31,13 +31,14 @@ test('folder markers and the keys of a longer prefix are left out of a layer', (
 })
 
 /** Each layer has the prefix `p/`. */
-function environmentOf(layers, options = {}) {
+function environmentOf(layers, options = {}, onSkipped = (_) => {}) {
   const entriesOf = (layer) =>
     Object.entries(layer).map(([key, value]) => [key, Buffer.from(value)])
   return Object.fromEntries(
     buildEnvironment(
       layers.map((layer) => ({ prefix: 'p/', entries: entriesOf(layer) })),
       { inherited: {}, allowed: [], isTyped: false, ...options },
+      onSkipped,
     ),
   )
 }
@@ -48,15 +49,34 @@ test('later prefixes override earlier ones and inherited variables, without cred
   const inherited = { ...credentials, A: 'inherited', PATH: '/bin' }
   expect(
     environmentOf([{ a: '\ufeff$x\n', 'db/host': '1' }, { 'db.host': '"2"' }], { inherited }),
-  ).toEqual({ A: '\ufeff$x\n', DB_HOST: '"2"', PATH: '/bin' })
-  expect(environmentOf([{ a: '"2"' }], { isTyped: true })).toEqual({ A: '2' })
-  expect(environmentOf([{ path: '/x' }], { allowed: ['PATH'] })).toEqual({ PATH: '/x' })
-  expect(environmentOf([{ a: '\0' }, { a: 'fine' }])).toEqual({ A: 'fine' })
+  ).toEqual({ A: '\ufeff$x\n', a: '\ufeff$x\n', DB_HOST: '"2"', 'db.host': '"2"', PATH: '/bin' })
+  expect(environmentOf([{ a: '"2"' }], { isTyped: true })).toEqual({ A: '2', a: '2' })
+  expect(environmentOf([{ path: '/x' }], { allowed: ['PATH'] })).toEqual({ PATH: '/x', path: '/x' })
+  expect(environmentOf([{ a: '\0' }, { a: 'fine' }])).toEqual({ A: 'fine', a: 'fine' })
+})
+
+test.each([
+  [[{ TF_VAR_region: 'eu' }], { TF_VAR_region: 'eu', TF_VAR_REGION: 'eu' }],
+  [[{ no_proxy: 'a', NO_PROXY: 'b' }], { no_proxy: 'a', NO_PROXY: 'b' }],
+  [[{ NO_PROXY: 'b', no_proxy: 'a' }], { no_proxy: 'a', NO_PROXY: 'b' }],
+  [[{ db_host: 'a' }, { 'db/host': 'b' }], { db_host: 'b', DB_HOST: 'b' }],
+])('a key outside folders is also set as written: %j', (layers, expected) => {
+  expect(environmentOf(layers)).toEqual(expected)
+})
+
+test('a key that cannot be a variable is skipped and reported', () => {
+  const skipped = []
+  const layer = { $schema: 'x', 'tabs/local news': 'y', 'a=b': 'z', PORT: '80' }
+  const onSkipped = (problems) => skipped.push(...problems.flatMap(({ keys }) => keys))
+  expect(environmentOf([layer], {}, onSkipped)).toEqual({ PORT: '80' })
+  expect(skipped).toEqual(['p/$schema', 'p/tabs/local news', 'p/a=b'])
 })
 
 test.each([
   [{ 'a/b': '1', a_b: '2' }, /p\/a\/b.*p\/a_b/],
   [{ 'ld/preload': 'x' }, /p\/ld\/preload.*--allow-env LD_PRELOAD/],
+  [{ npm_config_prefix: 'x' }, /--allow-env NPM_CONFIG_PREFIX/],
+  [{ '/a': 'x' }, /cannot start with "\/"/],
   [{ a: '"\\u0000"' }, /p\/a.*NUL/],
   [{ a: '"\\ud800"' }, /p\/a.*UTF-8/],
   [{ a: [0xff] }, /p\/a.*UTF-8/],
@@ -95,7 +115,6 @@ test.each([
   ['dotnet', { a: '1', A: '2' }, /collide/],
   ['spring', { l: '[1]', 'l/0': '2' }, /collide as L_0/],
   ['spring', { ld: '{"preload":"x"}' }, /--allow-env LD_PRELOAD/],
-  ['spring', { l: '[{"a=b":1}]' }, /variable name/],
   ['spring', { l: '['.repeat(99) + ']'.repeat(99) }, /64 levels/],
 ])('--names %s rejects unusable keys (%#)', (names, layer, message) => {
   expect(() => environmentOf([layer], { names, isTyped: true })).toThrow(message)
@@ -103,9 +122,10 @@ test.each([
 
 test('variables that load code are told from ordinary settings', () => {
   const unsafe = `Path LD_AUDIT DYLD_INSERT_LIBRARIES BASH_ENV NODE_OPTIONS PYTHONPATH RUBYOPT PERL5OPT
-    _JAVA_OPTIONS JAVA_TOOL_OPTIONS DOTNET_STARTUP_HOOKS PHPRC LUA_INIT GIT_SSH_COMMAND OPENSSL_CONF GCONV_PATH`
+    _JAVA_OPTIONS JAVA_TOOL_OPTIONS DOTNET_STARTUP_HOOKS PHPRC LUA_INIT GIT_SSH_COMMAND OPENSSL_CONF GCONV_PATH
+    DOTNET_GCName DOTNET_GCPath RUBY_GC_LIBRARY`
   const ordinary =
-    'NODE_ENV LDAP_URL DB_PATH PORT PYTHONUNBUFFERED GIT_SHA GITHUB_TOKEN CORS_ORIGIN'
+    'NODE_ENV LDAP_URL DB_PATH PORT PYTHONUNBUFFERED GIT_SHA GITHUB_TOKEN CORS_ORIGIN DOTNET_gcServer'
   expect(unsafe.split(/\s+/).filter((name) => !loadsCode(name))).toEqual([])
   expect(ordinary.split(' ').filter(loadsCode)).toEqual([])
 })
