@@ -76,11 +76,12 @@ async function readForeign(foreign: string, source: Source): Promise<Reading> {
   const format = formatOfContent(source)
   if (format === 'json') return readAs(format, source)
   if (format === 'toml' || /;|[$%]\{/.test(source.text)) throw unsupported(foreign)
-  const entries = listed(await readAs(format, source))
+  const reading = await readAs(format, source)
+  const entries = listed(reading)
   // HCL quotes strings as TOML does. INI takes values literally.
   const other = await rivalReading(foreign === 'HCL' ? 'toml' : 'properties', source)
   if (other === undefined || firstDifference(entries, other)) throw unsupported(foreign)
-  return { entries }
+  return { entries, warnings: reading.warnings ?? [] }
 }
 
 async function readContent(source: Source): Promise<Reading> {
@@ -91,16 +92,17 @@ async function readContent(source: Source): Promise<Reading> {
     const isNested = /^(?:[ \t]+[^\s#]|-)/m.test(source.text)
     return isNested || 'isPartial' in reading ? reading : compared(format, listed(reading), source)
   }
-  let entries: FileEntry[]
+  let reading: Reading
   try {
-    entries = listed(await readAs('env', source))
+    reading = await readAs('env', source)
   } catch (error) {
     if (section.test(source.text)) return readAs('toml', source)
     const toml = await rivalReading('toml', source)
     if (toml === undefined) throw error
     return compared('toml', toml, source)
   }
-  return compared('env', entries, source)
+  const { entries, warnings = [] } = await compared('env', listed(reading), source)
+  return { entries, warnings: [...(reading.warnings ?? []), ...warnings] }
 }
 
 /**

@@ -6,6 +6,7 @@ import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
 import { type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { nestedEntries, plainValue } from './nested-entries.js'
+import { lastVariables } from './repeated-names.js'
 import type { Tree } from './tree.js'
 
 export const formatNames = {
@@ -96,7 +97,10 @@ export async function readAs(format: ImportFormat, source: Source): Promise<Read
     const { entries, warnings } = (await import('./properties-file.js')).parseProperties(text)
     return { entries: textEntries(entries, source), warnings: [...source.warnings, ...warnings] }
   }
-  if (format === 'env') return { entries: textEntries(envEntries(text, source.bytes), source) }
+  if (format === 'env') {
+    const { entries, warnings } = lastVariables(envEntries(text, source.bytes))
+    return { entries: textEntries(entries, source), warnings }
+  }
   const root = await readTree(format, source)
   const dump = readDump(root, () => positionAt(text, text.length - 1))
   if (dump !== undefined) return dump

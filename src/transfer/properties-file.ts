@@ -4,8 +4,8 @@
 import { type Pair, parseLines } from 'dot-properties'
 import { type Position, positionAt } from '../base/encoding/syntax-problems.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
+import { LastValues, nameOf } from './repeated-names.js'
 import { encodeText } from './tree.js'
-import { quoteKey } from './utf8.js'
 
 export interface Properties {
   readonly entries: readonly FileEntry[]
@@ -19,9 +19,7 @@ export function parseProperties(text: string): Properties {
   for (let at = text.indexOf('\n'), line = 1; at >= 0; at = text.indexOf('\n', at + 1)) {
     lines.use(1, line++)
   }
-  const entries: FileEntry[] = []
-  const positions = new Map<string, number>()
-  const repeated: FileEntry[] = []
+  const values = new LastValues()
   let [line, offset, documentLine, hasSeparators] = [1, 0, 0, true]
   for (const node of parseLines(text, true)) {
     for (; offset < node.range[0]; offset++) if (text[offset] === '\n') line++
@@ -32,28 +30,13 @@ export function parseProperties(text: string): Properties {
     const pair = parseLines(joined, true)[0] as Pair
     hasSeparators &&= /[=:]/.test(pair.separator(joined) ?? '')
     const entry = { key: encodeText(pair.key, line), value: encodeText(pair.value, line), line }
-    const first = entries[positions.get(entry.key) ?? entries.length]
+    const first = values.add(entry)
     if (first !== undefined && first.line < documentLine) {
       const problem = `${nameOf(entry)} is set again after the Spring document separator at line ${documentLine}; split the file there`
       throw new ImportError(problem, line)
     }
-    if (first !== undefined) repeated.push(entry)
-    // Longer keys hash badly. They are counted, and checked for duplicates, when they are placed.
-    else if (entry.key.length <= importLimits.nameLength) positions.set(entry.key, entries.length)
-    entries[positions.get(entry.key) ?? entries.length] = entry
   }
-  const warnings = repeated
-    .slice(0, 1)
-    .map(
-      (entry) =>
-        `line ${entry.line}: ${nameOf(entry)} is set again; as in Java, the last value is used (repeats in the file: ${repeated.length})`,
-    )
-  return { entries, warnings, hasSeparators }
-}
-
-/** A stray line of a value, such as base64 with its padding, is read as a key without a value. */
-function nameOf({ key, value }: FileEntry): string {
-  return value === '' || value === '=' ? 'a key without a value' : quoteKey(key)
+  return { entries: values.entries, warnings: values.warnings('Java'), hasSeparators }
 }
 
 /** Joins continuation lines before escapes are read, as Java does. */

@@ -83,7 +83,7 @@ test.each([
   ['a: {{ name }}', 'line 1, column 7: a key has no value; quote'],
   ['---\n[a]: 1', 'line 2, column 1: a key must be text'],
   ['A=1\noops\n', 'line 2, column 1: expected NAME=value'],
-  ['A="1\n2"\nB=1\nA=3', 'line 4: duplicate key "A", first set at line 1'],
+  ['A="1\n2"\nB=$A\nA=3', 'line 4: "A" is set again, but line 3 refers to its earlier value'],
   ['A=1\nB="x\nC=2', 'line 2, column 3: the quote after "B=" is never closed'],
   ['A="x\nB="y"', 'line 1, column 3: the value of "A" has text after its closing quote at line 2'],
   [etcdctl('"kvs":[\n{"key":"YS9","value":""}]'), 'line 2, column 8: a string is not valid base64'],

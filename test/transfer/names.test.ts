@@ -1,0 +1,23 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: references have this syntax
+
+import { expect, test } from 'vitest'
+import { readImportFile } from '../../src/transfer/index.js'
+
+async function read(name: string, content: string, options = {}) {
+  const file = await readImportFile(Buffer.from(content), { name, prefix: 'p/', ...options })
+  return { ...file, values: Object.fromEntries(file.entries.map(({ key, value }) => [key, value])) }
+}
+
+test.each(['a.env', '-'])('the last value of a variable in %s wins', async (name) => {
+  expect(await read(name, 'B=${A}\nA=x\nA=y\nC=${A}\nA=y')).toMatchObject({
+    values: { 'p/A': 'y' },
+    warnings: [expect.stringMatching(/^line 3: "A" is set again.*file: 2/)],
+  })
+})
+
+test.each(['A=x\nA=${A}:y', 'A=${A}:y\nA=${A}:y', 'A=x\nB=$A\nA=y'])(
+  '%j is rejected, as a replaced value is in use',
+  async (content) => {
+    await expect(read('a.env', content)).rejects.toThrow('line 2 refers to its earlier value')
+  },
+)
