@@ -2,7 +2,7 @@
 
 import { excerpt } from '../../base/encoding/quoting.js'
 import { unicodeEscape } from '../export-file.js'
-import { depthProblem, flatSettings, isStructure } from '../keys/index.js'
+import { depthProblem, flatSettings, isStructure, propertyName } from '../keys/index.js'
 import { checkedText, type WriterInput } from './writer.js'
 
 const escapes: Record<string, string> = { '\n': '\\n', '\r': '\\r', '\t': '\\t', '\f': '\\f' }
@@ -23,7 +23,7 @@ export function writeProperties(input: WriterInput): string {
       const [path, text] = setting
       const problem = depthProblem(setting)
       if (problem !== undefined) input.reject(problem, key)
-      const dotted = key.replaceAll('/', '.') + path.map(springStep).join('')
+      const dotted = propertyName(key) + path.map(springStep).join('')
       const owner = owners.get(dotted)
       if (owner === undefined) owners.set(dotted, key)
       else input.reject(`these keys collide as ${excerpt(dotted)}`, owner, key)

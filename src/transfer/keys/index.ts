@@ -25,6 +25,7 @@ export {
 } from './key-tree.js'
 export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
 export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
+export { propertyName } from './property-name.js'
 export { type ExpandOptions, ExpansionError, expandReferences } from './references.js'
 export { parseSetting } from './setting-value.js'
 export {

@@ -7,6 +7,7 @@ import {
   readImportFile,
   writeConfigFile,
 } from '../../../src/transfer/index.js'
+import { propertyName } from '../../../src/transfer/keys/index.js'
 import { cases } from '../../support/effort.js'
 import { awkwardText, exported, keysWith, typedValue } from '../config-arbitraries.js'
 
@@ -26,7 +27,7 @@ test.each(modes)('%s is imported as the same keys (typed: %s)', async (format, i
       return [format === 'env' ? `V${at}` : isFlat ? `${key}.${at}` : key, value]
     })
     const { text } = await exported(format, pairs, isTyped)
-    const nameOf = (key = '') => fromText(isFlat ? key.replaceAll('/', '.') : key)
+    const nameOf = (key = '') => fromText(isFlat ? propertyName(key) : key)
     const wanted = new Map(pairs.map(([key, value = '']) => [nameOf(key), fromText(value)]))
     expect(await imported(format, text, isTyped)).toEqual(wanted)
   })

@@ -31,3 +31,8 @@ test('a .env file keeps a deliberate case, and holds only names that a shell can
   expect((await write('env', 'keep', values)).text).toBe('TF_VAR_region=1\ndb_maxSize=2\n')
   await expect(write('env', 'dotnet', { 'A/B.C': '1' })).rejects.toThrow('a shell cannot set')
 })
+
+test('.properties keeps a slash only inside brackets', async () => {
+  const { text } = await write('properties', undefined, { 'a/b[/c/**]/d': '1', 'e[/f': '2' })
+  expect(text).toBe('a.b[/c/**].d=1\ne[.f=2\n')
+})

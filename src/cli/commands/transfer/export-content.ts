@@ -20,6 +20,7 @@ import {
   type Layer,
   mergeFlat,
   mergeNested,
+  propertyName,
   settingId,
 } from '../../../transfer/keys/index.js'
 import { printProblem } from '../../output/printing.js'
@@ -151,7 +152,7 @@ export class ExportContent {
     }))
     const options = { isTyped: flags.typed, names: nameStyleOf(flags) }
     const idOf = (key: string) =>
-      format === 'env' ? settingId(key, options.names) : key.replaceAll('/', '.')
+      format === 'env' ? settingId(key, options.names) : propertyName(key)
     const visible =
       format === 'env' || format === 'properties'
         ? (all: readonly Layer[]) => mergeFlat(all, options, idOf)
