@@ -46,7 +46,7 @@ export class WriteConflict extends Error {
 }
 
 /** How often a request is sent with the guard for the prefix, while only clients' keys change. */
-const maxGuardedAttempts = 4
+export const maxGuardedAttempts = 4
 
 /** Room for the framing of a compare. */
 const guardOverheadBytes = 32
@@ -210,11 +210,11 @@ function withSpareGuards(
   return guards
 }
 
-function guardOf({ key, before }: Change): Guard {
+export function guardOf({ key, before }: Change): Guard {
   return { key, modRevision: before?.modRevision ?? 0 }
 }
 
-function guardBytes(guard: Guard): number {
+export function guardBytes(guard: Guard): number {
   return guardOverheadBytes + ('prefix' in guard ? 2 * guard.prefix.length : guard.key.length)
 }
 

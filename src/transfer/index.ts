@@ -2,6 +2,16 @@
 // so it uses nothing from Node.
 
 export {
+  type Comparison,
+  changeOfDifference,
+  comparePrefixes,
+  type Difference,
+} from './comparison.js'
+export { CopyError } from './copy-error.js'
+export { type CopyChange, type CopyPlan, type CopyRequest, planCopy } from './copy-plan.js'
+export type { PairRequest } from './copy-reading.js'
+export { type PreparedCopy, prepareCopy } from './copy-writing.js'
+export {
   type ConfigFormat,
   configFormats,
   isConfigFormat,

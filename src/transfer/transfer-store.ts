@@ -25,14 +25,14 @@ export interface KeyRead {
 export type FailureKind = 'denied' | 'too-large' | 'rejected' | 'no-space' | 'unknown'
 
 /**
- * The requests of an import or an undo, which the command line sends with gRPC and the web UI as
+ * The requests of an import, copy or undo, which the client sends with gRPC and the web UI as
  * JSON. Writes return their revision, or undefined if a guard failed and nothing was changed.
  */
 export interface TransferStore {
-  /** Yields at least one page, all at the latest revision. */
-  readPrefix(prefix: ByteString): AsyncIterable<StoredPage>
+  /** Yields at least one page, all at one revision: by default, or with 0, the latest. */
+  readPrefix(prefix: ByteString, revision?: number): AsyncIterable<StoredPage>
   /** Reads in one transaction. */
-  read(reads: readonly KeyRead[]): Promise<StoredPage>
+  read(reads: readonly KeyRead[], revision?: number): Promise<StoredPage>
   /** The limits of `Keys.Import`. Undefined if the server does not offer it, as with etcd. */
   readAtomicLimits(): Promise<TransactionLimits | undefined>
   /** Sends a transaction with only these guards. A probe cannot succeed, so it may be retried. */

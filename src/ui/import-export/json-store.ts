@@ -37,9 +37,9 @@ export function transferStoreOf(server: Server, signal?: AbortSignal): TransferS
     return succeeded ? Number(header.revision) : undefined
   }
   return {
-    readPrefix: (prefix) => scanPrefix(server, prefix, signal),
-    async read(reads) {
-      const request = { success: reads.map(readOf) }
+    readPrefix: (prefix, revision) => scanPrefix(server, prefix, signal, revision),
+    async read(reads, revision) {
+      const request = { success: reads.map((read) => readOf(read, revision)) }
       const { responses = [], header } = await server.call<TxnResponse>('kv/txn', request, signal)
       const kvs = responses.flatMap(({ response_range }) => response_range.kvs ?? [])
       return { entries: kvs.map(entryOf), revision: Number(header.revision) }
@@ -61,6 +61,7 @@ async function* scanPrefix(
   server: Server,
   prefix: Bytes,
   signal: AbortSignal | undefined,
+  at: number | undefined,
 ): AsyncGenerator<StoredPage> {
   let totalBytes = 0
   const sizeOf = ({ key, value }: StoredEntry): number => key.length + value.length
@@ -88,7 +89,8 @@ async function* scanPrefix(
   }
   const { key, range_end } = prefixRange(prefix)
   const range = { key: fromBase64(key), rangeEnd: fromBase64(range_end) }
-  for await (const { kvs, revision } of pagesOf(source, range, { pageSize: maxPageKeys })) {
+  const options = { pageSize: maxPageKeys, revision: at }
+  for await (const { kvs, revision } of pagesOf(source, range, options)) {
     yield { entries: kvs.filter(({ key }) => isTransferred(key, prefix)), revision }
   }
 }
@@ -105,9 +107,9 @@ async function readAtomicLimits(
   return { maxOperations: Number(limits.max_operations), maxBytes: Number(limits.max_bytes) }
 }
 
-function readOf({ key, rangeEnd }: KeyRead): object {
+function readOf({ key, rangeEnd }: KeyRead, revision: number | undefined): object {
   const first = rangeEnd && { range_end: toBase64(rangeEnd), limit: 1, keys_only: true }
-  return { request_range: { key: toBase64(key), ...first } }
+  return { request_range: { key: toBase64(key), revision, ...first } }
 }
 
 function compareOf(guard: Guard): object {

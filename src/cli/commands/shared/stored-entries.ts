@@ -49,9 +49,9 @@ export async function* readPrefix(
 /** @param reason Recorded with the writes. */
 export function transferStoreOf(store: ImportStore, reason?: string): TransferStore {
   return {
-    readPrefix: (prefix) => readPrefix(store, prefix),
-    async read(reads) {
-      const success = reads.map(readOf)
+    readPrefix: (prefix, revision) => readPrefix(store, prefix, revision),
+    async read(reads, revision = 0) {
+      const success = reads.map((read) => readOf(read, revision))
       const { responses, header } = await store.txn({ success }, { repeatable: true })
       const kvs = responses.flatMap(({ responseRange }) => responseRange?.kvs ?? [])
       return { entries: kvs.map(entryOf), revision: header?.revision ?? 0 }
@@ -90,10 +90,10 @@ export function entryOf({ key, value, createRevision, modRevision, lease }: KeyV
   }
 }
 
-function readOf({ key: name, rangeEnd }: KeyRead): RequestOp {
+function readOf({ key: name, rangeEnd }: KeyRead, revision: number): RequestOp {
   const key = fromByteString(name)
-  if (rangeEnd === undefined) return rangeOp({ key })
-  return rangeOp({ key, rangeEnd: fromByteString(rangeEnd), limit: 1, keysOnly: true })
+  if (rangeEnd === undefined) return rangeOp({ key, revision })
+  return rangeOp({ key, rangeEnd: fromByteString(rangeEnd), limit: 1, keysOnly: true, revision })
 }
 
 function compareOf(guard: Guard): Compare {
