@@ -6,8 +6,11 @@ export interface FileEntry {
   readonly value: ByteString
   /** Where the file defines the key, counted from 1. */
   readonly line: number
-  /** Set if a typed value holds a string that YAML 1.1 reads as a boolean or number. */
-  readonly isAmbiguous?: boolean
+  /**
+   * What must be equal for the stored value to stay: the decoded `value`, or for a format without
+   * types its `text`. By default, the bytes.
+   */
+  readonly comparedBy?: 'value' | 'text' | undefined
   /** Set if the key was attached to a lease when it was exported. */
   readonly isLeased?: boolean
 }

@@ -12,6 +12,7 @@ import {
   textEntries,
   unsupported,
 } from './import-formats.js'
+import { untypedText } from './keys/index.js'
 import { quoteKey } from './utf8.js'
 
 const extensions: readonly [RegExp, ImportFormat][] = [
@@ -164,7 +165,11 @@ function firstDifference(
   ours: readonly FileEntry[],
   theirs: readonly FileEntry[],
 ): FileEntry | undefined {
-  const differs = ({ key, value }: FileEntry, at: number) =>
-    key !== theirs[at]?.key || value !== theirs[at]?.value
+  // Only some of the formats have types.
+  const textOf = ({ value, comparedBy }: FileEntry) => (comparedBy ? untypedText(value) : value)
+  const differs = (entry: FileEntry, at: number) => {
+    const other = theirs[at]
+    return entry.key !== other?.key || textOf(entry) !== textOf(other)
+  }
   return ours.find(differs) ?? theirs[ours.length]
 }

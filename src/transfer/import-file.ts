@@ -3,10 +3,9 @@ import type { Dump } from './dump-entries.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { formatOfName, readDetected } from './format-detection.js'
 import { type ImportFormat, readAs, sourceOf } from './import-formats.js'
-import { describeProblems } from './keys/index.js'
 import { endsInName } from './neighbors.js'
 import { type ByteString, isTransferred } from './stored-entry.js'
-import { decodeUtf8, quoteKey } from './utf8.js'
+import { quoteKey } from './utf8.js'
 
 export interface ImportOptions {
   /** The file name. Its extension selects the format; without a known one, the content does. */
@@ -16,7 +15,10 @@ export interface ImportOptions {
   readonly document?: number | undefined
   /** Prepended to every key. For an export, it replaces the exported prefix. */
   readonly prefix?: ByteString | undefined
-  /** Stores each value as JSON. Exports and other dumps hold stored bytes, which stay as they are. */
+  /**
+   * By default, a string is quoted only where its type needs it. True stores each value as JSON, and
+   * false as the file spells it. Exports and other dumps hold stored bytes, which stay as they are.
+   */
   readonly typed?: boolean | undefined
 }
 
@@ -96,9 +98,8 @@ function place(
     `keys longer than ${importLimits.nameLength} bytes`,
   )
   const entries = new Map<ByteString, FileEntry>()
-  const ambiguous: string[] = []
   let skipped = 0
-  for (const { key: original, value, line, isAmbiguous, isLeased } of source) {
+  for (const { key: original, value, line, comparedBy, isLeased } of source) {
     const key = replacement + original.slice(replaced.length)
     keys.use(1, line)
     bytes.use(key.length + value.length, line)
@@ -109,15 +110,9 @@ function place(
       throw new ImportError(`duplicate key ${quoteKey(key)}, first set at line ${first.line}`, line)
     }
     if (isTransferred(key, prefix ?? ''))
-      entries.set(key, { key, value, line, ...(isLeased && { isLeased }) })
+      entries.set(key, { key, value, line, comparedBy, ...(isLeased && { isLeased }) })
     else skipped++
-    if (isAmbiguous) ambiguous.push(decodeUtf8(key) ?? key)
   }
   const warnings = skipped > 0 ? [`skipped the keys under ${reservedPrefix} (${skipped})`] : []
-  if (ambiguous.length > 0) {
-    const reason =
-      'stored as text, but YAML 1.1 programs such as Helm read a boolean or number; write true, false or a decimal number, or quote the text'
-    warnings.push(describeProblems([{ keys: ambiguous, reason }]))
-  }
   return { entries: [...entries.values()], prefix, isPartial: false, warnings }
 }

@@ -5,6 +5,7 @@ import { decodeText, encodingOf, markBytes, withLineFeeds } from '../base/encodi
 import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
 import { type FileEntry, ImportError, importLimits } from './file-entry.js'
+import { encodeUntyped } from './keys/index.js'
 import { nestedEntries, plainValue } from './nested-entries.js'
 import { lastVariables } from './repeated-names.js'
 import type { Tree } from './tree.js'
@@ -31,8 +32,8 @@ export interface Source {
   /** The first line that is neither blank nor a `#` comment, without its indentation. */
   readonly firstLine: string
   readonly document: number | undefined
-  /** Whether values are read as JSON text. */
-  readonly typed: boolean
+  /** As in `ImportOptions`. */
+  readonly typed: boolean | undefined
 }
 
 /** Keys that are relative to the prefix, or a dump of complete keys. */
@@ -45,7 +46,7 @@ export function sourceOf(
   bytes: Uint8Array,
   format?: ImportFormat,
   document?: number,
-  typed = false,
+  typed?: boolean,
 ): Source {
   checkSize(bytes, importLimits.bytes, '; split it')
   const { text, warnings } = decodeFile(bytes, format)
@@ -115,8 +116,11 @@ export function* textEntries(
   { typed }: Source,
 ): Generator<FileEntry> {
   // JSON escapes only ASCII, so the bytes need no decoding.
-  for (const entry of entries)
-    yield typed ? { ...entry, value: JSON.stringify(entry.value) } : entry
+  for (const entry of entries) {
+    if (typed === undefined)
+      yield { ...entry, value: encodeUntyped(entry.value), comparedBy: 'text' }
+    else yield typed ? { ...entry, value: JSON.stringify(entry.value) } : entry
+  }
 }
 
 /**

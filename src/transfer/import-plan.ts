@@ -10,6 +10,7 @@ import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
 import { neighborFolder } from './neighbors.js'
 import { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
+import { valueToStore } from './stored-value.js'
 import { quoteKey } from './utf8.js'
 
 /**
@@ -93,8 +94,9 @@ export function planImport(
   }
   const skipped: ByteString[] = []
   for (const entry of file.entries) {
-    const { key, value, line, isLeased } = entry
+    const { key, line, isLeased } = entry
     const before = remaining.get(key)
+    const value = valueToStore(entry, before?.value)
     remaining.delete(key)
     if (isLeased || isRecordKey(key)) skipped.push(key)
     else if (areLostOffsets(entry, before, hasTopic)) add({ key, before, after: value }, line)

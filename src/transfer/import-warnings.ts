@@ -2,7 +2,7 @@
 // be secrets.
 
 import type { Change, TransactionLimits } from './import-plan.js'
-import { describeProblems, maxKeyDepth, parseSetting } from './keys/index.js'
+import { describeProblems, maxKeyDepth } from './keys/index.js'
 import type { ByteString } from './stored-entry.js'
 import { decodeUtf8 } from './utf8.js'
 
@@ -20,39 +20,24 @@ export type FirstKeys = (ranges: readonly Range[]) => Promise<ByteString[] | und
 
 interface WarningOptions {
   readonly prefix: ByteString | undefined
-  readonly typed: boolean
   readonly limits: TransactionLimits
   /** Undefined if pruning or validation deals with the keys that cannot be nested. */
   readonly firstKeys: FirstKeys | undefined
-  /** How the user turns each option on. */
-  readonly hints: { readonly typed: string; readonly prune: string }
+  /** How the user turns pruning on. */
+  readonly hints: { readonly prune: string }
 }
 
 export async function importWarnings(
   changes: readonly Change[],
-  { prefix = '', typed, limits, firstKeys, hints }: WarningOptions,
+  { prefix = '', limits, firstKeys, hints }: WarningOptions,
 ): Promise<string[]> {
-  const retyped = typed ? [] : changes.filter(losesType).map(({ key }) => key)
   const conflicts = firstKeys
     ? await findKeys(rangesAround(changes, prefix), firstKeys, limits)
     : []
-  return [
-    ...warningOf(
-      retyped,
-      `the value loses its JSON quotes, and with them its type; ${hints.typed}`,
-    ),
-    ...warningOf(
-      conflicts,
-      `the file adds a key above or below this stored key, so the prefix cannot be read as nested settings; unless it is leased, delete it, or ${hints.prune}`,
-    ),
-  ]
-}
-
-/** Whether a JSON string is replaced by text that a service would not read as it is spelled. */
-function losesType({ before, after }: Change): boolean {
-  if (after === undefined || !before?.value.startsWith('"')) return false
-  const read = parseSetting(after)
-  return before.value === JSON.stringify(after) ? read !== after : typeof read !== 'string'
+  return warningOf(
+    conflicts,
+    `the file adds a key above or below this stored key, so the prefix cannot be read as nested settings; unless it is leased, delete it, or ${hints.prune}`,
+  )
 }
 
 async function findKeys(

@@ -1,17 +1,24 @@
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
+import { encodeString } from './keys/index.js'
 import type { ByteString } from './stored-entry.js'
 import { checkDepth, decodeBase64, encodeText, type Mapping, type Tree } from './tree.js'
+import { quoteKey } from './utf8.js'
+
+const maxListedLines = 20
 
 /**
- * Yields one entry per leaf, joining names with `/`. Arrays and empty objects become JSON text,
- * and so does every other leaf if `typed` is set, as well as an object with a `/` in a name.
+ * Yields one entry per leaf, joining names with `/`. An array or empty object is a leaf, and unless
+ * `typed` is false, so is an object with a `/` in a name.
+ * @param typed as in `ImportOptions`
  */
-export function nestedEntries(root: Mapping, typed: boolean): Generator<FileEntry> {
-  return new Flattener(typed).entries(root, '', 1)
+export function* nestedEntries(root: Mapping, typed: boolean | undefined): Generator<FileEntry> {
+  const flattener = new Flattener(typed)
+  yield* flattener.entries(root, '', 1)
+  flattener.rejectAmbiguous()
 }
 
 /**
- * Whether an import splits a nested object into keys. A typed import keeps it whole if a name, such
+ * Whether an import splits a nested object into keys. With `typed`, it stays whole if a name, such
  * as `kubernetes.io/name` or `""`, would not be read back as one level.
  */
 export function isFolder({ fields }: Mapping, typed: boolean): boolean {
@@ -29,10 +36,14 @@ class Flattener {
   readonly #nodes = new Allowance(importLimits.nodes, 'values')
   readonly #arrayBytes = new Allowance(importLimits.bytes, 'bytes of keys and values')
   readonly #typed: boolean
-  #ambiguousStrings = 0
+  readonly #quotesAll: boolean
+  /** The lines with a scalar that YAML versions read differently, and the key of the first. */
+  readonly #ambiguousLines = new Set<number>()
+  #ambiguousKey: ByteString | undefined
 
-  constructor(typed: boolean) {
-    this.#typed = typed
+  constructor(typed: boolean | undefined) {
+    this.#typed = typed !== false
+    this.#quotesAll = typed === true
   }
 
   *entries({ fields }: Mapping, path: ByteString, depth: number): Generator<FileEntry> {
@@ -44,19 +55,38 @@ class Flattener {
       if (value.kind === 'mapping' && isFolder(value, this.#typed)) {
         yield* this.entries(value, `${key}/`, depth + 1)
       } else {
-        const before = this.#ambiguousStrings
-        const entry = { key, value: this.#value(value, depth + 1, line), line }
-        yield this.#ambiguousStrings > before ? { ...entry, isAmbiguous: true } : entry
+        const stored = this.#value(value, depth + 1, line)
+        if (this.#ambiguousLines.size > 0) this.#ambiguousKey ??= key
+        const comparedBy = this.#typed && !this.#quotesAll ? 'value' : undefined
+        yield { key, value: stored, line, comparedBy }
       }
     }
   }
 
+  /** Names the lines together, so that one edit fixes the file. */
+  rejectAmbiguous(): void {
+    if (this.#ambiguousKey === undefined) return
+    const [line, ...others] = this.#ambiguousLines
+    const listed = others.slice(0, maxListedLines).join(', ')
+    const more = others.length > maxListedLines ? ', …' : ''
+    const also = listed && ` (also at ${others.length > 1 ? 'lines' : 'line'} ${listed}${more})`
+    throw new ImportError(
+      `${quoteKey(this.#ambiguousKey)} has an unquoted value such as no, on or 0644, which YAML versions read differently; ` +
+        `write true, false or a plain decimal number, or put the text in quotes${also}`,
+      line,
+    )
+  }
+
   #value(tree: Tree, depth: number, line: number): ByteString {
-    if (this.#typed) return encodeText(this.json(tree, depth, line), line)
-    if (tree.kind === 'null') return ''
+    if (this.#quotesAll || tree.kind === 'list' || tree.kind === 'mapping') {
+      return encodeText(this.json(tree, depth, line), line)
+    }
     if (tree.kind === 'binary') return decodeBase64(tree)
-    if (tree.kind !== 'list' && tree.kind !== 'mapping') return encodeText(tree.text, tree)
-    return encodeText(this.json(tree, depth, line), line)
+    if (!this.#typed) return tree.kind === 'null' ? '' : encodeText(tree.text, tree)
+    if (tree.kind === 'null') return 'null'
+    if (tree.kind === 'literal') return tree.text
+    if (tree.isAmbiguous) this.#ambiguousLines.add(tree.line)
+    return tree.json ?? encodeString(encodeText(tree.text, tree))
   }
 
   json(tree: Tree, depth: number, line: number): string {
@@ -75,11 +105,11 @@ class Flattener {
       case 'literal':
         return counted(tree.text)
       case 'string':
-        if (this.#typed && tree.isAmbiguous) this.#ambiguousStrings++
+        if (this.#typed && tree.isAmbiguous) this.#ambiguousLines.add(tree.line)
         return counted((this.#typed && tree.json) || JSON.stringify(tree.text))
       case 'binary':
         throw new ImportError(
-          `${this.#typed ? 'a typed value' : 'an array'} is stored as JSON, which cannot hold !!binary`,
+          `${this.#quotesAll ? 'a typed value' : 'an array'} is stored as JSON, which cannot hold !!binary`,
           tree,
         )
       case 'list':

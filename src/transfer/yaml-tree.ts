@@ -22,10 +22,10 @@ import { addField, checkDepth, type Mapping, type Scalar, type Tree } from './tr
 
 const knownTag = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|binary|map|seq|merge)$/
 const jsonLiteral = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/
-const yaml11Boolean = /^(?:[yYnN]|yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/
-/** Octal, binary, with underscores, or base 60. */
-const yaml11Number =
-  /^[-+]?(?:0[0-7_]+|0b[01_]+|[1-9]\d*_[\d_]*(?:\.[\d_]*)?|[1-9]\d*(?::[0-5]?\d){1,8})$/
+/** Leaves out `y` and `n`, which most parsers and authors take for letters. */
+const yaml11Boolean = /^(?:yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/
+/** Octal, binary or with underscores. Leaves out base 60: `12:30` and `22:22` are meant as text. */
+const yaml11Number = /^[-+]?(?:0[0-7_]+|0b[01_]+|[1-9]\d*_[\d_]*(?:\.[\d_]*)?)$/
 const nullSpelling = /^(?:|~|null|Null|NULL)$/
 
 /** With `mark`, locates the tag or anchor of the node at `offset`. */

@@ -138,7 +138,7 @@ test('an import names a bad line, previews, detects conflicts and prunes', async
 
 test('a large import renders only visible rows, is atomic if it can be, and otherwise resumes', async () => {
   const wanted = Object.fromEntries(
-    Array.from({ length: 10_000 }, (_, at) => [`key${String(at).padStart(4, '0')}`, `${at}`]),
+    Array.from({ length: 10_000 }, (_, at) => [`key${String(at).padStart(4, '0')}`, `v${at}`]),
   )
   await using visitor = await visit(browser, `${served.url}/#/keys`)
   const { page } = visitor
@@ -212,16 +212,14 @@ test('pruning skips a leased key, also one that is leased after the preview', as
   expect(await stored('jobs')).toEqual({ late: '', 'lock/1': '', port: '1' })
 })
 
-test('an import warns of what a service would misread, and can keep types', async () => {
+test('an import warns of what a service would misread, and keeps types', async () => {
   await put('shop/version', '"1.10"')
   await put('shop/db', 'old')
   await using visitor = await visit(browser, `${served.url}/#/keys`)
   const { page } = visitor
   const { dialog, choose } = await openImport(page, 'shop/')
   await choose('shop.yaml', 'version: "1.10"\ndb: { port: 1 }')
-  await dialog.getByText(/"shop\/version": .* select Typed/).waitFor()
   await dialog.getByText(/"shop\/db": .* select Prune/).waitFor()
-  await dialog.getByLabel('Typed').check()
   await dialog.getByLabel('Prune').check()
   await dialog.getByText('1 to delete · 1 unchanged').waitFor()
   expect(await dialog.getByRole('alert').count()).toBe(0)

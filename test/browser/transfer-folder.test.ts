@@ -53,27 +53,26 @@ test("Export writes the command's configuration files, with its warnings and err
   const files = []
   for (const format of configFormats) {
     await open(format)
-    await dialog.getByLabel('Typed').check()
     files.push(await download(page))
     await dialog.waitFor({ state: 'detached' })
   }
   expect(files.map(({ name }) => name)).toEqual(
     ['env', 'properties', 'json', 'yaml', 'toml'].map((extension) => `shop.${extension}`),
   )
-  const command = ['export', 'shop/', '--format', 'toml', '--typed', '--endpoints', served.url]
+  const command = ['export', 'shop/', '--format', 'toml', '--endpoints', served.url]
   const { stdout } = await promisify(execFile)(process.execPath, ['dist/main.js', ...command])
   expect(files.at(-1)?.text).toBe(stdout)
 
+  await put(served, 'shop/uid', '1')
   await open('env')
   await download(page)
-  await dialog.getByText(/"shop\/version": the JSON quotes stay .* select Typed/).waitFor()
+  await dialog.getByText(/"shop\/uid": bash does not allow/).waitFor()
   await put(served, 'shop/db-port', '1')
   await dialog.getByRole('button', { name: 'Download' }).click()
   await dialog.getByText(/cannot export as env: .* collide as DB_PORT/).waitFor()
   await dialog.getByLabel('Format').selectOption('properties')
-  await dialog.getByLabel('Typed').check()
   expect((await download(page)).text).toContain('version=1.10')
-  await page.getByText('Exported 3 keys.').waitFor()
+  await page.getByText('Exported 4 keys.').waitFor()
 })
 
 test('Import starts in the open folder, and warns if that would move an export', async () => {

@@ -53,8 +53,8 @@ test.each([
   ],
   ['A="x\\n\\"#\\d" # note\nB=\'x\\n\n y\'\nC=it\'s', { A: 'x\n"#\\d', B: 'x\\n\n y', C: "it's" }],
   [etcdctl(`${kvs},"count":2`), { 'a/x': '\xff\0', 'a/y': '' }],
-])('reads %j', async (content, expected) => {
-  expect(await read(content)).toEqual(expected)
+])('reads %j as it is spelled', async (content, expected) => {
+  expect(await read(content, { typed: false })).toEqual(expected)
 })
 
 test.each([
@@ -185,6 +185,47 @@ describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
   })
 })
 
+test.each([
+  ['yaml', 'a: db', 'db'],
+  ['yaml', 'a: "1.10"', '"1.10"'],
+  ['yaml', 'a: 1.10', '1.10'],
+  ['yaml', 'a: ""', ''],
+  ['yaml', 'a:', 'null'],
+  ['yaml', 'a: True', 'true'],
+  ['yaml', 'a: !!binary /wA=', '\xff\0'],
+  ['json', '{"a": "[1]"}', '"[1]"'],
+  ['json', '{"a": "[1"}', '[1'],
+  ['toml', 'a = "false"', '"false"'],
+  ['env', 'a=80', '80'],
+  ['env', 'a=[1, 2]', '[1, 2]'],
+  ['env', 'a=1.10', '"1.10"'],
+  ['env', 'a=null', '"null"'],
+  ['properties', 'a="x"', '"\\"x\\""'],
+])('stores the %s value %j as %s', async (format, text, a) => {
+  expect(await read(text, { format })).toEqual({ a })
+})
+
+describe('a scalar that YAML versions read differently', () => {
+  test.each(['no', 'On', '0644', '1_000', '0b11', '[a, NO]'])('%s is rejected', async (value) => {
+    for (const typed of [undefined, true]) {
+      await expect(read(`a:\n  b: ${value}`, { typed })).rejects.toThrow(
+        /^line 2: "a\/b" has an unquoted .* put the text in quotes$/,
+      )
+    }
+  })
+
+  test('is located on every line, and not quoted', async () => {
+    const reading = read('pin: 0471\nok: 1\nlist:\n  - off\nb: yes')
+    await expect(reading).rejects.toThrow(/^line 1: "pin" (?!.*471).*\(also at lines 4, 5\)$/)
+  })
+
+  test('is accepted as a name, in quotes, and where only text can be meant', async () => {
+    const file = 'on:\n  no: "no"\n0644: !!str 0644\nat: 12:30\nzip: 08540\nn: y\nb: no way'
+    const values = { 'on/no': 'no', '0644': '0644', at: '12:30', zip: '08540', n: 'y', b: 'no way' }
+    expect(await read(file)).toEqual(values)
+  })
+})
+
 describe('typed', () => {
   test.each([
     ['"12345"', '"12345"'],
@@ -192,7 +233,7 @@ describe('typed', () => {
     ['1.0', '1.0'],
     ['0xFFFFFFFFFFFFFFFF', '18446744073709551615'],
     ['[0o17, +1, -.5, 1., True, "0x1F", !!int "5", !!str 5]', '[15,1,-0.5,1.0,true,"0x1F",5,"5"]'],
-    ['[007, no, .inf, .nan, 2024-01-02, ., +]', '["007","no",".inf",".nan","2024-01-02",".","+"]'],
+    ['[089, .inf, .nan, 2024-01-02, ., +]', '["089",".inf",".nan","2024-01-02",".","+"]'],
     ['', 'null'],
     ['{}', '{}'],
     ['|\n  é\n  "b"\n', fromText('"é\\n\\"b\\"\\n"')],

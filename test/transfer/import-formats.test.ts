@@ -45,7 +45,7 @@ test.each(Object.entries(samples))(
   async (name, [text, values]) => {
     const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`
     for (const content of [text, windows, Buffer.from(windows, 'utf16le')]) {
-      expect(await read(content, { name })).toEqual({ values, warnings: [] })
+      expect(await read(content, { name, typed: false })).toEqual({ values, warnings: [] })
     }
   },
 )
@@ -54,6 +54,8 @@ const profiles = 'a: 1\n---\n---\na: 2\n---\na: !custom 3\n'
 
 test.each([
   ['-', 'a.b=x y\nc=1', { 'a.b': 'x y', c: '1' }],
+  ['-', 'a: 1.10', { a: '1.10' }],
+  ['-', 'a = 1.10', { a: '"1.10"' }],
   ['-', 'export a="x"', { a: 'x' }],
   ['-', 'a: "x"\nb:\n  c: 1 # note', { a: 'x', 'b/c': '1' }],
   ['-', '[db]\nport = 1', { 'db/port': '1' }],

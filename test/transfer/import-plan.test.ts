@@ -13,10 +13,9 @@ import {
 const stored = (key: string, value = '') => ({ key, value, modRevision: 1, isLeased: false })
 const options = {
   prefix: '',
-  typed: false,
   limits: defaultTransactionLimits,
   firstKeys: undefined,
-  hints: { typed: '', prune: '' },
+  hints: { prune: '' },
 }
 
 test.each([
@@ -36,15 +35,30 @@ test.each([
 })
 
 test.each([
-  ['"1.10"', '1.10', 1],
-  ['"1.10"', '1.20', 1],
-  ['"1.10"', '"1.20"', 0],
-  ['"shop"', 'shop', 0],
-  ['5', '7', 0],
-])('replacing %s with %s gives %i type warnings', async (before, after, count) => {
-  const changes = [{ key: 'a', before: stored('a', before), after }]
-  expect(await importWarnings(changes, options)).toHaveLength(count)
-  expect(await importWarnings(changes, { ...options, typed: true })).toEqual([])
+  ['yaml', 'a: é', '"\\u00e9"', undefined],
+  ['yaml', 'a: "80"', '80', '"80"'],
+  ['yaml', 'a: 80', '"80"', '80'],
+  ['yaml', 'a: 1.10', '1.1', '1.10'],
+  ['yaml', 'a: ""', 'null', ''],
+  ['yaml', 'a: x', '\xff', 'x'],
+  ['env', 'a=80', '"80"', undefined],
+  ['env', 'a=1.10', '1.10', undefined],
+  ['env', 'a=', 'null', undefined],
+  ['env', 'a=null', 'null', '"null"'],
+  ['env', 'a=81', '"80"', '"81"'],
+  ['env', 'a=81', '80', '81'],
+])('the %s file %j over the stored %s writes %s', async (format, text, before, after) => {
+  const file = await readImportFile(Buffer.from(text), { format })
+  expect(planImport(file, [stored('a', before)], {}).changes[0]?.after).toBe(after)
+})
+
+test.each([
+  ['a: x', true, 'x', '"x"'],
+  ['a: x', false, '"x"', 'x'],
+  ['[{"key":"a","flags":0,"value":"eA=="}]', undefined, '"x"', 'x'],
+])('%j with typed: %s is compared by its bytes', async (text, typed, before, after) => {
+  const file = await readImportFile(Buffer.from(text), { typed })
+  expect(planImport(file, [stored('a', before)], {}).changes[0]?.after).toBe(after)
 })
 
 test('the search for keys that cannot be nested stops at the first rejection', async () => {

@@ -59,6 +59,10 @@ export const namesFlag = withChoices(
   ),
   ['keep', 'spring', 'dotnet'],
 )
+export const typedFlag = flag(
+  '--typed [boolean]',
+  'With =false, take each value as the text that is stored, with any JSON quotes (default: true)',
+)
 export const expandFlag = flag(
   '--expand',
   `Replace \${NAME} and \${NAME:-default} in values with the key that has this variable name; $\${ is a literal \${`,

@@ -1,4 +1,4 @@
-import { clientFlags, includeRecordsFlag, keepAccessFlag } from './command-definition.js'
+import { clientFlags, includeRecordsFlag, keepAccessFlag, typedFlag } from './command-definition.js'
 import { encryptBackupsFlag } from './setup-definitions.js'
 
 /** etcdctl's flags for the output format, which `--json` replaces. */
@@ -72,7 +72,7 @@ function withExplicitValues(words: readonly string[]): string[] {
 }
 
 function takesBoolean(word: string): boolean {
-  const ownFlags = [includeRecordsFlag, encryptBackupsFlag, keepAccessFlag]
+  const ownFlags = [includeRecordsFlag, encryptBackupsFlag, keepAccessFlag, typedFlag]
   return ownFlags.some(({ long }) => long === word) || clientFlagOf(word)?.optional === true
 }
 

@@ -4,6 +4,7 @@ import {
   expandFlag,
   namesFlag,
   requiredFlag,
+  typedFlag,
 } from './command-definition.js'
 import { flag, repeatable, withChoices } from './flag.js'
 
@@ -46,7 +47,7 @@ export const runDefinition = {
       'Keep a leased key under this prefix that tells the instances command which revision the program ' +
         'runs with. A change counts once the program is ready with it',
     ),
-    flag('--typed', 'Remove the JSON quotes of strings stored by import --typed'),
+    typedFlag,
     namesFlag,
     expandFlag,
     repeatable(

@@ -12,6 +12,7 @@ import {
   requiredFlag,
   resultJsonFlag,
   showSecretsFlag,
+  typedFlag,
 } from './command-definition.js'
 import { flag, withChoices } from './flag.js'
 
@@ -37,7 +38,7 @@ export const transferCommands = [
         ),
         ['json', 'yaml', 'env', 'properties', 'nested-json', 'nested-yaml', 'toml', 'raw'],
       ),
-      flag('--typed', 'Read values as JSON, reversing import --typed'),
+      typedFlag,
       requiredFlag,
       namesFlag,
       withChoices(
@@ -84,7 +85,10 @@ export const transferCommands = [
         '--prune-neighbors',
         'With --prune and a prefix such as shop, also prune folders such as shop-old/',
       ),
-      flag('--typed', 'Store each value as JSON, so that "1" and 1 stay distinct'),
+      flag(
+        '--typed [boolean]',
+        'Store every value as JSON, or with =false as plain text without its type (default: quote only the strings that look like JSON)',
+      ),
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       resultJsonFlag,

@@ -32,7 +32,7 @@ const jsonStart = new RegExp(
 /** Returns a value's secrets in order, with overlapping ones merged. */
 function findSecrets(key: string, value: string): Span[] {
   if (namesSecret(key, value)) return [{ start: 0, end: value.length, name: '' }]
-  // `import --typed` stores text as a JSON string.
+  // An import may store text as a JSON string.
   return secretsInString(key, value, 0) ?? secretsInText(key, value, 0)
 }
 

@@ -1,12 +1,6 @@
 // Writes keys as an ordinary configuration file, for programs that know nothing of metastore.
 
-import {
-  describeProblems,
-  forgottenTyped,
-  isFolderMarker,
-  type KeyProblem,
-  type NameStyle,
-} from '../keys/index.js'
+import { describeProblems, isFolderMarker, type KeyProblem, type NameStyle } from '../keys/index.js'
 import type { ByteString, StoredEntry } from '../stored-entry.js'
 import { decodeUtf8 } from '../utf8.js'
 import { writeEnv } from './env-writer.js'
@@ -36,10 +30,8 @@ interface ConfigFileOptions {
   readonly format: ConfigFormat
   /** Removed from every key. */
   readonly prefix: ByteString
-  /** Reads each value that is valid JSON as JSON. Otherwise every value is a string. */
+  /** Decodes each value. Otherwise every value is the string that is stored. */
   readonly isTyped: boolean
-  /** How the user sets `isTyped`, if not with a flag. */
-  readonly typedHint?: string
   /** For `env` and `properties`. */
   readonly names?: NameStyle
   readonly reader?: EnvReader
@@ -50,7 +42,7 @@ interface ConfigFileOptions {
 /** @throws an error that names the keys that the format cannot represent */
 export async function writeConfigFile(
   entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
-  { format, prefix, isTyped, typedHint, names, reader, suggestsNames = false }: ConfigFileOptions,
+  { format, prefix, isTyped, names, reader, suggestsNames = false }: ConfigFileOptions,
 ): Promise<{ text: string; warnings: string[] }> {
   const problems: KeyProblem[] = []
   const warnings: KeyProblem[] = []
@@ -72,7 +64,6 @@ export async function writeConfigFile(
       input.reject('binary data (invalid UTF-8 or a NUL byte) needs the json format', key ?? name)
     } else values.set(key, value)
   }
-  if (!isTyped) warnings.push(...forgottenTyped(values, typedHint))
   const text = (await writers[format]())(input)
   const describe = (list: KeyProblem[]) => describeProblems(list, decodeUtf8(prefix) ?? prefix)
   if (problems.length > 0) {

@@ -1,7 +1,7 @@
 // Spring and .NET read a list as one setting per element.
 
 import { maxKeyDepth } from './key-tree.js'
-import { stringOrNumber } from './setting-value.js'
+import { decodeValue, stringOrNumber } from './setting-value.js'
 
 export const nameStyles = ['keep', 'spring', 'dotnet'] as const
 
@@ -9,6 +9,7 @@ export const nameStyles = ['keep', 'spring', 'dotnet'] as const
 export type NameStyle = (typeof nameStyles)[number] | undefined
 
 export interface FlatOptions {
+  /** False for `--typed=false`, which takes the stored text as it is. */
   readonly isTyped: boolean
   readonly names?: NameStyle
 }
@@ -33,16 +34,12 @@ export function flatSettings(stored: string, { isTyped, names }: FlatOptions): F
 
 /** Whether a value is a JSON array, or with `orObject` a JSON object. */
 export function isStructure(stored: string, orObject = false): boolean {
-  return (orObject ? /^\s*[[{]/ : /^\s*\[/).test(stored) && isJson(stored)
+  const { type } = decodeValue(stored)
+  return type === 'array' || (orObject && type === 'object')
 }
 
 export function isJson(stored: string): boolean {
-  try {
-    JSON.parse(stored)
-    return true
-  } catch {
-    return false
-  }
+  return decodeValue(stored).type !== 'text'
 }
 
 /** Stops one level beyond the depth limit, which {@link depthProblem} then reports. */
@@ -62,12 +59,7 @@ export function depthProblem([path]: FlatSetting): string | undefined {
   return `nesting exceeds the limit of ${maxKeyDepth} levels`
 }
 
-/** Reverses `import --typed` where there is only text: unquotes a string and empties `null`. */
-export function untypedText(value: string): string {
-  if (!/^\s*["n]/.test(value)) return value
-  try {
-    return JSON.parse(value) ?? ''
-  } catch {
-    return value
-  }
+/** Decodes a value where there is only text: unquotes a string and empties `null`. */
+export function untypedText(stored: string): string {
+  return decodeValue(stored).text
 }

@@ -12,7 +12,6 @@ export {
   splitsValues,
   untypedText,
 } from './flat-settings.js'
-export { forgottenTyped } from './forgotten-typed.js'
 export { describeProblems, type KeyProblem } from './key-problems.js'
 export {
   isFolderMarker,
@@ -27,7 +26,7 @@ export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
 export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
 export { propertyName } from './property-name.js'
 export { type ExpandOptions, ExpansionError, expandReferences } from './references.js'
-export { parseSetting } from './setting-value.js'
+export { decodeValue, encodeString, encodeUntyped, parseSetting } from './setting-value.js'
 export {
   caseWarnings,
   hasDeliberateCase,

@@ -1,21 +1,64 @@
+// The one encoding of settings: a value that is valid JSON is read as JSON, and any other as text.
+
+import { parseJson } from '../../base/encoding/parse-json.js'
+
 /** Spares most text the cost of an exception. */
 const jsonStart = /^\s*(?:["[{\d-]|true|false|null)/
 export const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
+/** `text` and `quoted` are the two spellings of a string. */
+export const valueTypes = [
+  'text',
+  'quoted',
+  'number',
+  'boolean',
+  'null',
+  'array',
+  'object',
+] as const
+
+export type ValueType = (typeof valueTypes)[number]
+
+export interface DecodedValue {
+  readonly type: ValueType
+  readonly value: unknown
+  /** What a variable holds: a string without quotes, nothing for `null`, and the rest as spelled. */
+  readonly text: string
+}
+
+/** Every reader of settings decodes with this function. */
+export function decodeValue(stored: string): DecodedValue {
+  const value = jsonStart.test(stored) ? parseJson(stored) : undefined
+  if (value === undefined) return { type: 'text', value: stored, text: stored }
+  if (value === null) return { type: 'null', value, text: '' }
+  if (typeof value === 'string') return { type: 'quoted', value, text: value }
+  return { type: Array.isArray(value) ? 'array' : (typeof value as ValueType), value, text: stored }
+}
+
+/** Quotes a string only if it would be decoded as something else. Also takes UTF-8 bytes. */
+export function encodeString(text: string): string {
+  return decodeValue(text).type === 'text' ? text : JSON.stringify(text)
+}
+
 /**
- * Parses a value that is valid JSON, and returns any other as it is. An integer that a double would
- * round, or a number that overflows it, becomes a string of the same spelling.
+ * Encodes a value of a format without types. `80` may be read as a number, but `1.10` and `null`
+ * are quoted, because they would come back as other text. Also takes UTF-8 bytes.
  */
-export function parseSetting(text: string): unknown {
-  if (!jsonStart.test(text)) return text
-  try {
-    const value: unknown = JSON.parse(text)
-    return /\d{16}|\d[eE]/.test(text)
-      ? JSON.parse(text.replace(stringOrNumber, quoteInexact))
-      : value
-  } catch {
-    return text
-  }
+export function encodeUntyped(text: string): string {
+  const { type } = decodeValue(text)
+  const isRespelled = (type === 'number' || type === 'boolean') && `${parseSetting(text)}` !== text
+  return isRespelled || type === 'quoted' || type === 'null' ? JSON.stringify(text) : text
+}
+
+/**
+ * Returns the JavaScript value of a setting. An integer that a double would round, or a number that
+ * overflows it, becomes a string of the same spelling.
+ */
+export function parseSetting(stored: string): unknown {
+  const { type, value } = decodeValue(stored)
+  return type !== 'text' && /\d{16}|\d[eE]/.test(stored)
+    ? JSON.parse(stored.replace(stringOrNumber, quoteInexact))
+    : value
 }
 
 function quoteInexact(token: string): string {

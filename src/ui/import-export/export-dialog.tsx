@@ -4,7 +4,6 @@ import type { Bytes } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
-import { CheckField } from '../history/check-field.js'
 import { exportPrefix, type FileFormat, fileFormats } from './export-request.js'
 import { FolderField, prefixOf } from './folder-field.js'
 import { Warnings } from './warnings.js'
@@ -24,7 +23,6 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
   const { server, tell } = useSurroundings()
   const [edited, setEdited] = useState<string>()
   const [format, setFormat] = useState<FileFormat>('json')
-  const [isTyped, setIsTyped] = useState(false)
   const [progress, setProgress] = useState<number>()
   const [outcome, setOutcome] = useState<Outcome>({})
   const [closing] = useState(() => new AbortController())
@@ -36,7 +34,6 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
       const { file, count, warnings } = await exportPrefix(server, {
         prefix: prefixOf(folder, edited),
         format,
-        isTyped,
         signal: closing.signal,
         onProgress: setProgress,
       })
@@ -65,13 +62,6 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
       >
         <FolderField folder={folder} edited={edited} placeholder="all keys" onEdit={setEdited} />
         <FormatField format={format} onChange={setFormat} />
-        {isConfigFormat(format) && (
-          <CheckField
-            label="Typed: read values as JSON, so that 5432 is a number"
-            checked={isTyped}
-            onChange={setIsTyped}
-          />
-        )}
         <p role="status" class="quiet">
           {progress === undefined ? summary : `Exporting… ${formatCounted(progress, 'key')}`}
         </p>

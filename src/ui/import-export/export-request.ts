@@ -28,8 +28,6 @@ export const fileFormats: Record<FileFormat, { name: string; extension: string }
 export interface ExportRequest {
   readonly prefix: Bytes
   readonly format: FileFormat
-  /** Applies only to a configuration file. */
-  readonly isTyped: boolean
   readonly signal: AbortSignal
   readonly onProgress: (count: number) => void
 }
@@ -42,7 +40,7 @@ export interface Exported {
 
 /** @throws if there are no keys, or the format cannot represent some of them */
 export async function exportPrefix(server: Server, request: ExportRequest): Promise<Exported> {
-  const { prefix, format, isTyped, signal } = request
+  const { prefix, format, signal } = request
   const entries: StoredEntry[] = []
   let revision = 0
   for await (const page of transferStoreOf(server, signal).readPrefix(prefix)) {
@@ -58,8 +56,7 @@ export async function exportPrefix(server: Server, request: ExportRequest): Prom
   // With a text type, a browser may append ".txt" to the name.
   const fileOf = (parts: string[]) => new File(parts, name, { type: 'application/octet-stream' })
   if (isConfigFormat(format)) {
-    const options = { format, prefix, isTyped, typedHint: 'select Typed' }
-    const written = await writeConfigFile(entries, options)
+    const written = await writeConfigFile(entries, { format, prefix, isTyped: true })
     return { file: fileOf([written.text]), count, warnings: warnings.concat(written.warnings) }
   }
   const writer = new ExportWriter(format)

@@ -17,7 +17,6 @@ interface Fields {
   readonly document: string
   /** Undefined while the field shows the open folder. */
   readonly prefix: string | undefined
-  readonly typed: boolean
   readonly prune: boolean
 }
 
@@ -32,10 +31,9 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
     format: '',
     document: '',
     prefix: undefined,
-    typed: false,
     prune: false,
   })
-  const { file, format, document, prefix, typed, prune } = fields
+  const { file, format, document, prefix, prune } = fields
   const request = useMemo(
     () =>
       file && {
@@ -44,7 +42,6 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
         document: document.trim() === '' ? undefined : Number(document),
         prefix: prefixOf(folder, prefix) || undefined,
         isPrefixChosen: prefix !== undefined,
-        typed,
         prune,
       },
     [fields],
@@ -126,11 +123,6 @@ function ImportFields({ folder, fields, isDisabled, onChange }: ImportFieldsProp
         edited={fields.prefix}
         placeholder="as in the file"
         onEdit={(prefix) => onChange({ ...fields, prefix })}
-      />
-      <CheckField
-        label={'Typed: store values as JSON, so that "1.10" stays a string'}
-        checked={fields.typed}
-        onChange={(typed) => onChange({ ...fields, typed })}
       />
       <CheckField
         label="Prune: delete keys in the folder that the file lacks"

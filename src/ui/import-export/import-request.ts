@@ -29,7 +29,6 @@ export interface ImportRequest {
   readonly prefix: Bytes | undefined
   /** False if the prefix is only the folder that happened to be open. */
   readonly isPrefixChosen: boolean
-  readonly typed: boolean
   readonly prune: boolean
 }
 
@@ -46,14 +45,13 @@ const maxShownKeyBytes = 200
 const hints = {
   format: 'choose the format under Format',
   document: 'enter its number under YAML document, counted from 1',
-  typed: 'select Typed',
   prune: 'select Prune',
 }
 
 /** Compares a file with the store, without writing. */
 export async function previewImport(
   server: Server,
-  { file, format, document, prefix, isPrefixChosen, typed, prune }: ImportRequest,
+  { file, format, document, prefix, isPrefixChosen, prune }: ImportRequest,
   signal: AbortSignal,
 ): Promise<Preview> {
   if (document !== undefined && !(Number.isSafeInteger(document) && document > 0)) {
@@ -66,7 +64,7 @@ export async function previewImport(
     .catch(() => {
       throw new Error('the file has changed or cannot be read; choose it again')
     })
-  const options = { name: file.name, format, document, prefix, typed }
+  const options = { name: file.name, format, document, prefix }
   const parsed = await readImportFile(new Uint8Array(content), options).catch((error: Error) => {
     if (!(error instanceof ImportError) || error.option === undefined) throw error
     throw new Error(`${error.message}; ${hints[error.option]}`)
@@ -78,7 +76,6 @@ export async function previewImport(
   const plan = planImport(parsed, entries, { hasTopic, prune })
   const warnings = await importWarnings(plan.changes, {
     prefix: parsed.prefix,
-    typed,
     limits,
     firstKeys: prune ? undefined : firstKeysOf(store),
     hints,

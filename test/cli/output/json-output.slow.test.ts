@@ -14,7 +14,7 @@ async function results(...lines: (string | Step)[]) {
 }
 
 test('import and rollback', async () => {
-  const file = { line: 'import - --prefix a/', stdin: '{"x":"1","y":""}' }
+  const file = { line: 'import - --prefix a/', stdin: '{"x":1,"y":""}' }
   const [x, y] = [
     { key: 'a/x', value: '1' },
     { key: 'a/y', value: '' },

@@ -18,7 +18,6 @@ import {
   caseWarnings,
   describeProblems,
   type FlatOptions,
-  forgottenTyped,
   type KeyProblem,
   type NameStyle,
   splitsValues,
@@ -266,7 +265,7 @@ function describeStart(
 
 function warnAbout(
   { prefix, entries }: Layer,
-  { names, isTyped }: FlatOptions,
+  { names }: FlatOptions,
   warn: (message: string) => void,
 ): void {
   const keys = entries.map(([name]) => ({ key: fromText(prefix + name) }))
@@ -278,9 +277,6 @@ function warnAbout(
     names,
   )
   if (renamed.length > 0) warn(describeProblems(renamed, prefix))
-  const texts = entries.map(([name, value]) => [name, value.toString()] as const)
-  const quoted = isTyped ? [] : forgottenTyped(texts)
-  if (quoted.length > 0) warn(describeProblems(quoted, prefix))
 }
 
 function objectionTo(error: unknown, names: NameStyle): Objection {

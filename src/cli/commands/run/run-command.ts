@@ -13,6 +13,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../shared/client-flags.js'
 import { nameStyleOf } from '../shared/name-style.js'
+import { decodesValues } from '../shared/typed-flag.js'
 import { HookError, runHook } from '../transfer/shell-hook.js'
 import { ChildProgram } from './child-program.js'
 import { fatalSignals, Instance } from './instance.js'
@@ -40,7 +41,7 @@ export async function runProgram(
   const variables = {
     inherited: process.env,
     allowed: flags['allow-env'],
-    isTyped: flags.typed,
+    isTyped: decodesValues(flags),
     expands: flags.expand,
     names: nameStyleOf(flags),
   }

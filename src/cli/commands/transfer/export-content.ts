@@ -28,6 +28,7 @@ import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { nameStyleOf } from '../shared/name-style.js'
+import { decodesValues, typedOf } from '../shared/typed-flag.js'
 import { expandForExport } from './export-expansion.js'
 import { configFileText, exportFormatOf } from './export-format.js'
 import type { Rendering } from './file-updater.js'
@@ -68,7 +69,7 @@ export class ExportContent {
     if (!this.isSingleKey) return
     if (operands[0] === '') throw configurationError('--format raw: the key must not be empty')
     const other = (['yaml', 'typed', 'names', 'reader', 'expand', 'prefix'] as const).find(
-      (name) => flags[name],
+      (name) => (name === 'typed' ? typedOf(flags) : flags[name]),
     )
     if (other !== undefined) throw configurationError(`--format raw cannot be used with --${other}`)
   }
@@ -150,7 +151,7 @@ export class ExportContent {
       prefix: operands[at] ?? '',
       entries: (stored[at] ?? []).map(({ key, value }) => [key.slice(length), value] as const),
     }))
-    const options = { isTyped: flags.typed, names: nameStyleOf(flags) }
+    const options = { isTyped: decodesValues(flags), names: nameStyleOf(flags) }
     const idOf = (key: string) =>
       format === 'env' ? settingId(key, options.names) : propertyName(key)
     const visible =
@@ -165,7 +166,7 @@ export class ExportContent {
       return only.entries.map(([key, value]) => ({ key: this.prefixes[0] + key, value }))
     }
     const merged =
-      visible?.(layers).flatMap(({ entries }) => entries) ?? mergeNested(layers, flags.typed)
+      visible?.(layers).flatMap(({ entries }) => entries) ?? mergeNested(layers, options.isTyped)
     return merged.map(([key, value]) => ({ key, value })).sort((a, b) => (a.key < b.key ? -1 : 1))
   }
 }

@@ -14,6 +14,7 @@ import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { nameStyleOf } from '../shared/name-style.js'
+import { decodesValues, typedOf } from '../shared/typed-flag.js'
 
 /** Reads `--format`, and rejects the flags that contradict it. */
 export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | ConfigFormat {
@@ -29,8 +30,8 @@ export function exportFormatOf({ flags }: Subcommand<'export'>): ExportFormat | 
       throw configurationError(`export: choose either --${shorthand} or --format ${format}`)
     }
   }
-  for (const name of ['typed', 'expand'] as const) {
-    if (flags[name] && !isConfigFormat(format)) {
+  for (const [name, isSet] of Object.entries({ typed: typedOf(flags), expand: flags.expand })) {
+    if (isSet && !isConfigFormat(format)) {
       throw configurationError(`--${name} requires --format with one of ${others}`)
     }
   }
@@ -62,7 +63,7 @@ export async function configFileText(
   const file = await writeConfigFile(entries, {
     format,
     prefix,
-    isTyped: flags.typed,
+    isTyped: decodesValues(flags),
     names: nameStyleOf(flags),
     reader: readerOf(flags),
     suggestsNames: true,

@@ -43,6 +43,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
 import { type RangeStore, readPrefix, transferStoreOf } from '../shared/stored-entries.js'
+import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
 import { type CheckedEntry, schemaProblems } from './schema-check.js'
 
@@ -125,7 +126,7 @@ class ImportRun {
       name: this.#path,
       format,
       document,
-      typed: this.#flags.typed,
+      typed: typedOf(this.#flags),
       prefix: prefix && fromText(prefix),
     } as const
     const file = await readImportFile(bytes, options)
@@ -172,10 +173,9 @@ class ImportRun {
     const { changes } = plan
     const warnings = await importWarnings(changes, {
       prefix: file.prefix,
-      typed: this.#flags.typed,
       limits,
       firstKeys: prefix === undefined ? firstKeysOf(transfer) : undefined,
-      hints: { typed: 'add --typed', prune: 'add --prune' },
+      hints: { prune: 'add --prune' },
     })
     for (const warning of warnings) this.#warn(`warning: ${warning}`)
     const atomicLimits = await this.#atomicLimits(transfer, plan, prefix)
@@ -217,11 +217,16 @@ class ImportRun {
     return undefined
   }
 
-  #validate(schema: ValidateFunction, prefix: string, entries: readonly CheckedEntry[]): void {
+  #validate(
+    schema: ValidateFunction,
+    prefix: string,
+    entries: readonly (CheckedEntry & Partial<FileEntry>)[],
+  ): void {
     const problems = schemaProblems(schema, prefix, entries)
     if (problems.length === 0) return
-    if (!this.#flags.typed && problems.some((text) => /^line .* must be string$/.test(text))) {
-      problems.push('without --typed, text such as "123" or "true" is read as JSON')
+    const isUntyped = entries.some(({ comparedBy }) => comparedBy === 'text')
+    if (isUntyped && problems.some((text) => /^line .* must be string$/.test(text))) {
+      problems.push('the file has no types, so 123 is a number; add --typed to store only strings')
     }
     const lines = ['the result would not match the schema', ...problems, 'nothing was imported']
     throw new ImportError(lines.join('\n'))
@@ -292,9 +297,14 @@ async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): 
   return Buffer.concat(chunks)
 }
 
+/** The file's settings, with the values that they have after the import. */
 function importedEntries(file: ImportFile, plan: ImportPlan): FileEntry[] {
   const skipped = new Set(plan.skipped)
-  return file.entries.filter((entry) => !skipped.has(entry.key) && !holdsOffsets(entry))
+  const values = new Map(plan.changes.map(({ key, after }) => [key, after]))
+  for (const { key, value } of plan.unchangedEntries) values.set(key, value)
+  return file.entries
+    .filter((entry) => !skipped.has(entry.key) && !holdsOffsets(entry))
+    .map((entry) => ({ ...entry, value: values.get(entry.key) ?? entry.value }))
 }
 
 /** The stored settings that the import neither sets nor deletes. A client's key is not a setting. */

@@ -31,7 +31,7 @@ async function startFleet() {
   const blocks = (await codeBlocks('docs/guides/configuration.md')).map(({ code }) => code.trim())
   const guide = (start) => blocks.find((code) => code.startsWith(start))
   const command = guide('metastore run')
-    .replace('--typed', '--prefix shop/secrets/ --typed')
+    .replace('--schema', '--prefix shop/secrets/ --schema')
     .replace('python3 shop.py', `${process.execPath} ../shop.cjs`)
   const folder = await temporaryFolder('fleet')
   await linkPackage(folder.path)
@@ -41,7 +41,7 @@ async function startFleet() {
   const client = connect(server.endpoints[0])
   const deploy = async (mode) => {
     const settings = JSON.stringify({ db: { host: 'db', port: 1 }, discount: 5, mode })
-    expect((await runLine('import - --prefix shop/settings/ --typed', env, settings)).code).toBe(0)
+    expect((await runLine('import - --prefix shop/settings/', env, settings)).code).toBe(0)
   }
   await deploy('one')
   await client.put('shop/secrets/password', '"old"')

@@ -157,20 +157,39 @@ test('applies a large import in one revision, and keeps the limit of a transacti
   await expect(store.call(KeysService.import, { changes })).rejects.toMatchObject(tooMany)
 })
 
-test('warns of keys that a service would misread, without their values', async () => {
+test('keeps types by default, and takes stored text with --typed=false', async () => {
+  const { run, values } = await start()
+  const file = '{"pin": "4711", "port": 80, "host": "db"}'
+  const json = async (words: string) => JSON.parse((await run(`export ${words}`)).out)
+  await run('import - --prefix a/', file)
+  await run('import --typed - --prefix b/', file)
+  await run('import - --prefix c/ --typed=false', file)
+  expect(Object.values(await values()).join(' ')).toBe('db "4711" 80 "db" "4711" 80 db 4711 80')
+  for (const prefix of ['a/', 'b/']) {
+    expect(await json(`${prefix} --format nested-json`)).toEqual(JSON.parse(file))
+    expect((await run(`import - --prefix ${prefix} --dry-run --exit-code`, file)).code).toBe(0)
+  }
+  const stored = { pin: '"4711"', port: '80', host: 'db' }
+  expect(await json('a/ --format nested-json --typed=false')).toEqual(stored)
+  expect((await run('export a/pin --format raw --typed=false')).out).toBe('"4711"')
+  expect((await run('export a/ --format env --typed=maybe')).code).toBe(2)
+})
+
+test('a schema checks the stored value that a file without types leaves in place', async () => {
+  const { run, put, schema } = await startWithLease()
+  const load = () => run(`import - --format env --prefix a/ --schema ${schema}`, 'port=80')
+  expect((await load()).code).toBe(0)
+  await put('a/port', '"80"')
+  expect((await load()).err).toContain('"a/port" must be integer')
+})
+
+test('warns of keys that a service would misread', async () => {
   const { run } = await start()
-  const load = async (file: string, flags = '--typed') =>
+  const load = async (file: string, flags = '') =>
     (await run(`import - --format yaml --prefix a/ ${flags}`.trim(), file)).err
-  expect(await load('pin: "4711"\nq: "no"\nempty: {}\ndb: {port: 1}')).toBe('')
-  expect((await run('export a/ --format env --typed')).err).toBe('')
-  const { err } = await run('export a/ --format env')
-  expect(err).toMatch(/"a\/pin", "a\/q": .*add --typed\n$/)
-  expect(err).not.toContain('4711')
-  expect(await load('pin: "4711"', '--dry-run')).toMatch(/"a\/pin": .*add --typed/)
-  expect(await load('x: no\nl: [0644]\nok: 0.5')).toMatch(/"a\/x", "a\/l": stored as text/)
-  expect(await load('y: no', '')).toBe('')
+  expect(await load('empty: {}\ndb: {port: 1}')).toBe('')
   const conflicting = 'empty: {cpu: 2}\ndb: none'
-  expect(await load(conflicting, '--typed --prune --dry-run')).toBe('')
+  expect(await load(conflicting, '--prune --dry-run')).toBe('')
   expect(await load(conflicting)).toMatch(/"a\/db\/port", "a\/empty": .*--prune/)
 })
 
@@ -221,7 +240,9 @@ test('validates the file with the keys that stay, and reports drift', async () =
   await put('a/host', '1')
   expect((await load('--typed')).err).toContain('stored key "a/host" must be string')
   await put('a/host', 'db')
-  expect((await load('--json')).err).toContain('line 1: "a/pin" must be string')
+  expect((await load('--json', 'pin: 1')).err).toContain('line 1: "a/pin" must be string')
+  expect((await load('--format env', 'pin=1')).err).toContain('add --typed')
+  expect((await load('--format env --typed --dry-run', 'pin=1')).code).toBe(0)
   expect((await load('--typed --prune')).err).toContain('"a/host" is required')
   expect((await load('--typed --dry-run --exit-code', 'pin: 1')).code).toBe(1)
   expect((await load('--typed --exit-code')).code).toBe(2)
