@@ -61,6 +61,7 @@ export const topicCommands = [
     ...topicDefaults,
     name: 'append',
     summary: 'Append the given records, or one per line of standard input',
+    details: 'Only a line feed ends a line. Every other byte is stored, also the CR of a CRLF.',
     operands: [topicName, ['[record...]', 'Records; put -- before any that start with a dash']],
     flags: [topicFlags.partition, dryRunFlag, ...commonFlags],
   },

@@ -1,10 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { createInterface } from 'node:readline'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
-import { nextTurn } from '../../../base/time/timers.js'
 import { createWithReplicas, type RemoteStore } from '../../../client/index.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { ClusterService, TopicsService } from '../../../wire/generated/services.js'
@@ -29,6 +27,7 @@ import {
 import type { CommandName, Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, stopSignal, withStore } from '../shared/client-flags.js'
+import { lineBatches } from './line-batches.js'
 import { reportConsumers } from './topic-consumers.js'
 import type { TopicPreview } from './topic-preview.js'
 import { isLost, TopicReader } from './topic-reader.js'
@@ -39,9 +38,6 @@ type TopicSubcommand = Subcommand<Extract<CommandName, `topic ${string}`>>
 const timeoutMs = 45_000
 /** A larger count would wrap around in a request. */
 const maxInt32 = 2 ** 31 - 1
-/** Limits for a batch of lines from standard input. */
-const maxBatchRecords = 1000
-const maxBatchBytes = 1024 * 1024
 
 /**
  * Runs `metastore topic`.
@@ -260,30 +256,21 @@ class TopicCommand {
   async #append({ flags, operands: [, ...texts] }: Subcommand<'topic append'>): Promise<void> {
     const partition = this.#number(flags, 'partition') ?? 0
     let count = 0
-    for await (const batch of texts.length > 0 ? [texts] : this.#inputBatches()) {
+    const given = texts.map((text) => Buffer.from(text))
+    for await (const batch of given.length > 0 ? [given] : lineBatches(this.#process.stdin)) {
       if (flags['dry-run']) count += batch.length
       else await this.#appendBatch(partition, batch)
     }
     if (flags['dry-run']) await this.#preview((topic) => topic.append(partition, count))
   }
 
-  async #appendBatch(partition: number, texts: readonly string[]): Promise<void> {
-    const records = texts.map((text) => Buffer.from(text))
+  async #appendBatch(partition: number, records: Buffer[]): Promise<void> {
     const origin = { producerId: this.#producerId, sequence: this.#appends++ }
     const request = { topic: this.#name, partition, records, ...origin }
     const { baseOffset } = await this.#retried(TopicsService.append, request)
     this.#printJson({ partition, offset: baseOffset, count: records.length })
     const offsets = records.length === 1 ? '' : ` to ${baseOffset + records.length - 1}`
     this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)
-  }
-
-  async *#inputBatches(): AsyncGenerator<string[]> {
-    const lines = createInterface({ input: this.#process.stdin })
-    try {
-      yield* batchesOf(lines[Symbol.asyncIterator]())
-    } finally {
-      lines.close()
-    }
   }
 
   #read({ flags }: Subcommand<'topic read'>): Promise<void> {
@@ -406,28 +393,6 @@ class TopicCommand {
     const progress = new ProgressLine(this.#process.stderr)
     progress.show(text)
     return work().finally(() => progress.clear())
-  }
-}
-
-/**
- * Batches the lines that are already available without waiting for more, since the next may take
- * hours.
- */
-async function* batchesOf(lines: AsyncIterator<string>): AsyncGenerator<string[]> {
-  let next = lines.next()
-  while ((await next).done !== true) {
-    const turn = nextTurn()
-    const batch: string[] = []
-    let sizeBytes = 0
-    while (batch.length < maxBatchRecords) {
-      const line = await Promise.race([next, turn])
-      if (line === undefined || line.done === true) break
-      sizeBytes += Buffer.byteLength(line.value)
-      if (batch.length > 0 && sizeBytes > maxBatchBytes) break
-      batch.push(line.value)
-      next = lines.next()
-    }
-    yield batch
   }
 }
 
