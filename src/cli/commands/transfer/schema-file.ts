@@ -11,8 +11,14 @@ import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { isError } from '../../../base/runtime/realm.js'
 import { readDocument } from '../../../transfer/index.js'
+import { multipleOf } from './multiple-of.js'
 
 const schemaLimits = { bytes: 16 * 1024 ** 2, files: 1000 } as const
+
+const cycleProblem =
+  'a $ref leads back to itself without descending into a property or an item; remove the cycle'
+/** Up to this depth of the data, only a cycle in the schema can overflow the stack. */
+const safeDepth = 100
 
 const Ajv4 = draft4.default
 const validators = {
@@ -38,8 +44,6 @@ export async function compileSchema(path: string, access: SchemaAccess): Promise
     strict: false,
     allErrors: true,
     ownProperties: true,
-    // Otherwise 19.99 is not a multiple of 0.01.
-    multipleOfPrecision: 6,
     code: { regExp: Object.assign(lenientRegExp, { code: 'RegExp' }) },
     loadSchema: (uri) => files.referenced(uri),
     logger: { log() {}, error() {}, warn: (text) => warnings.add(String(text)) },
@@ -48,16 +52,42 @@ export async function compileSchema(path: string, access: SchemaAccess): Promise
     const { $schema, ...schema } = await files.read(resolve(path))
     const ajv = validatorFor($schema, schema, options)
     formats.default(ajv)
+    ajv.removeKeyword('multipleOf').addKeyword(multipleOf)
     // Ajv rejects draft 4's "id" in later drafts, where it is merely unknown.
     if (ajv.opts.schemaId !== 'id') ajv.removeKeyword('id')
     const validate = await ajv.compileAsync(files.root(schema, resolve(path), ajv.opts.schemaId))
+    // Finds a cycle at the top level before any keys are read.
+    validate({})
     for (const warning of warnings) access.warn(`schema ${excerpt(path)}: ${warning}`)
-    return validate
+    return new Proxy(validate, {
+      apply(_target, _this, [data]) {
+        try {
+          return validate(data)
+        } catch (error) {
+          throw schemaFailure(path, error, data)
+        }
+      },
+    })
   } catch (error) {
-    const problem =
-      isError(error) && error.name === 'RangeError' ? 'a $ref refers to itself' : messageOf(error)
-    throw new Error(`schema ${excerpt(path)}: ${problem}`, { cause: error })
+    throw schemaFailure(path, error)
   }
+}
+
+/** Ajv does not detect cycles, and follows them until the stack overflows. */
+function schemaFailure(path: string, error: unknown, data?: unknown): Error {
+  let problem = messageOf(error)
+  if (isError(error) && error.name === 'RangeError') {
+    problem = exceedsSafeDepth(data) ? 'a value is nested too deeply to validate' : cycleProblem
+  }
+  return new Error(`schema ${excerpt(path)}: ${problem}`, { cause: error })
+}
+
+function exceedsSafeDepth(data: unknown): boolean {
+  let level = [data]
+  for (let depth = 0; depth <= safeDepth; depth++) {
+    level = level.flatMap((each) => (typeof each === 'object' ? Object.values(each ?? {}) : []))
+  }
+  return level.length > 0
 }
 
 /** Selects the declared draft, or else the latest one in which the schema is valid. */

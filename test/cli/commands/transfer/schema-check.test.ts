@@ -74,3 +74,45 @@ test.each([
 ])('rejects the schema %j', async (schema, message) => {
   await expect(check({ 's.json': schema }, {})).rejects.toThrow(message)
 })
+
+test.each([
+  [1048576, ['0', '-2097152', '9007199253692416'], ['1048577', '1048575', '1', '9007199253692417']],
+  [0.1, ['0.3', '-0.7', '1e21', '123456789012.3'], ['0.35', '0.30000001', '1e-9']],
+  [1e-8, ['3e-8', '12391239123'], ['1.5e-8']],
+])('multipleOf %d is exact', async (multipleOf, multiples, others) => {
+  const files = { 's.json': { $schema, additionalProperties: { multipleOf } } }
+  const values = Object.fromEntries([...others, ...multiples, 'text'].entries())
+  expect(await check(files, values)).toEqual(
+    others.map((_, at) => `line ${at + 1}: "p/${at}" must be multiple of ${multipleOf}`),
+  )
+})
+
+const cycle = 'schema s.json: a $ref leads back to itself'
+
+test.each([
+  { $schema, $ref: '#' },
+  { $schema, allOf: [{ $ref: 'other.json' }] },
+  { $schema, $ref: '#/$defs/a', $defs: { a: { $ref: '#/$defs/b' }, b: { $ref: '#/$defs/a' } } },
+  { $schema, properties: { a: { not: { $ref: '#/properties/a' } } } },
+  { $schema, dependencies: { a: { $ref: '#' } } },
+  { $dynamicAnchor: 'self', $dynamicRef: '#self' },
+])('names the cycle in %j', async (schema) => {
+  const files = { 's.json': schema, 'other.json': { anyOf: [{ $ref: 's.json' }] } }
+  await expect(check(files, { a: '1' })).rejects.toThrow(cycle)
+})
+
+test('rejects a cycle at the top level before it has any keys', async () => {
+  const read = async () => Buffer.from(JSON.stringify({ $schema, $ref: '#' }))
+  await expect(compileSchema('s.json', { read, warn() {} })).rejects.toThrow(cycle)
+})
+
+test('a recursive schema that descends into the data is no cycle', async () => {
+  const self = { $ref: '#' }
+  const type = ['object', 'array']
+  const files = { 's.json': { $schema, type, items: self, additionalProperties: self } }
+  expect(await check(files, { 'a/b': '[[]]', 'a/c': '1' })).toEqual([
+    'line 2: "p/a/c" must be object,array',
+  ])
+  const deep = '['.repeat(50_000) + ']'.repeat(50_000)
+  await expect(check(files, { a: deep })).rejects.toThrow('a value is nested too deeply')
+})
