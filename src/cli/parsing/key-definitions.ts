@@ -42,6 +42,7 @@ export const keyCommands = [
       ['[value]', 'Value; put -- before one that starts with a dash'],
     ],
     flags: [
+      flag('--keep-newline', 'Store a piped one-line secret although it ends with a newline'),
       flag('--json', 'Print the new revision as JSON'),
       dryRunFlag,
       reasonFlag,

@@ -18,6 +18,7 @@ import {
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
+import { rejectSecretNewline } from './secret-newline.js'
 
 type KeyCommand = Subcommand<'get' | 'del' | 'watch'>
 
@@ -70,6 +71,9 @@ export async function runPut(command: Subcommand<'put'>, process: CommandProcess
   const reason = reasonOf(command)
   await withStore(command, process, async (store) => {
     const value = text === undefined ? await readValue(process) : Buffer.from(text)
+    if (text === undefined && !command.flags['keep-newline']) {
+      rejectSecretNewline(key, value, process.stdin)
+    }
     if (command.flags['dry-run']) {
       const { count } = await store.range({ key: Buffer.from(key), countOnly: true })
       const action = `${count > 0 ? 'overwrite' : 'create'} ${quote(key)} with ${counted(value.length, 'byte')}`
