@@ -8,6 +8,7 @@ import { requireReason } from '../../base/reason.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
 import { booleanValue } from '../../member/configuration/syntax/values.js'
+import { type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
 import type { ParsedCommand } from './command-definition.js'
 
 /** A command that declares the named flag, with a value. */
@@ -25,6 +26,19 @@ export function selectionOf({
   if (flags.prefix) return rangeOf(key)
   if (key === '') throw configurationError(`${name}: missing key`)
   return { key: Buffer.from(key) }
+}
+
+/** Rejects a prefix that may come from an unset variable, unless the command has `--all`. */
+export function rejectWidePrefixes(
+  { name, flags }: ParsedCommand<{ readonly all: boolean }>,
+  prefixes: readonly string[],
+  use: PrefixUse,
+): void {
+  for (const prefix of flags.all ? [] : prefixes) {
+    const problem = widePrefixProblem(prefix, use)
+    if (problem === undefined) continue
+    throw configurationError(`${name}: ${problem}; check for an unset variable, or add --all`)
+  }
 }
 
 /** For a key that was probably meant as a prefix. */

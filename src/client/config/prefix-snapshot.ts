@@ -19,11 +19,6 @@ export interface PrefixSnapshot {
   readonly layers: readonly (readonly PrefixEntry[])[]
 }
 
-/** `web` means `web/`, so that it does not take in `website/`. Other separators are kept. */
-export function folderOf(prefix: string): string {
-  return /[\p{L}\p{M}\p{N}]$/u.test(prefix) ? `${prefix}/` : prefix
-}
-
 /** Compares keys and values. Revisions prove nothing, as a restored cluster reuses them. */
 export function hasSameContents(a: PrefixSnapshot, b: PrefixSnapshot): boolean {
   return a.layers.every((layer, index) => {

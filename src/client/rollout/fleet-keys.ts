@@ -18,6 +18,7 @@ import { parseJson } from '../../base/encoding/parse-json.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { currentFormat } from '../../base/formats.js'
+import { folderOf } from '../../transfer/keys/prefix-rule.js'
 import {
   FilterType,
   isAtRevision,
@@ -38,7 +39,6 @@ import {
 } from '../concurrency/index.js'
 import { changeRevisionOf, findChangeRevision } from '../config/change-revision.js'
 import {
-  folderOf,
   hasSameContents,
   type PrefixEntry,
   type PrefixSnapshot,

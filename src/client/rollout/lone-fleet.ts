@@ -1,6 +1,6 @@
 import { rangeOf } from '../../base/encoding/bytes.js'
+import { folderOf } from '../../transfer/keys/prefix-rule.js'
 import { readPages, type StoreCalls } from '../concurrency/index.js'
-import { folderOf } from '../config/prefix-snapshot.js'
 import { hasSamePrefixes, loneInstances, loneWarning } from './state/fleets.js'
 import { type ReportEntry, readReports } from './state/survey.js'
 

@@ -1,7 +1,7 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
-import { folderOf } from '../../../client/config/prefix-snapshot.js'
+import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
