@@ -14,6 +14,7 @@ export type {
   Config,
   ConfigChange,
   ConfigOptions,
+  DeletePrefixOptions,
   DeletePrefixResult,
   DeleteResult,
   DiffOptions,

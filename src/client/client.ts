@@ -68,11 +68,11 @@ import {
   textValues,
 } from './values.js'
 import {
+  type DeletePrefixOptions,
   type DeletePrefixResult,
   type DeleteResult,
   deleteKey,
   deletePrefix,
-  type FenceOptions,
   type PutOptions,
   type PutResult,
   putKey,
@@ -235,16 +235,16 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /** Atomically deletes all keys that start with `prefix`, and returns their entries. */
   deletePrefix(
     prefix: string,
-    options: FenceOptions & WithPrevious,
+    options: DeletePrefixOptions & WithPrevious,
   ): Promise<DeletePrefixResult<Value>>
   /**
-   * Atomically deletes all keys that start with `prefix`, and returns their number. An empty prefix
-   * matches every key.
+   * Atomically deletes all keys that start with `prefix`, and returns their number. Outside a
+   * namespace, an empty prefix needs `all`.
    */
-  deletePrefix(prefix: string, options?: FenceOptions): Promise<number>
+  deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<number>
   deletePrefix(
     prefix: string,
-    options: FenceOptions = {},
+    options: DeletePrefixOptions = {},
   ): Promise<number | DeletePrefixResult<Value>> {
     return this.#context.run(() => deletePrefix(this.#context, prefix, options))
   }

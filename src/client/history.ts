@@ -1,18 +1,21 @@
 import { readCanceledError } from '../base/async/cancel-signal.js'
 import { emptyBuffer } from '../base/encoding/bytes.js'
 import { isHiddenRecord } from '../domain/keys/client-keys.js'
+import { folderOf, type PrefixUse } from '../transfer/keys/prefix-rule.js'
 import { HistoryService } from '../wire/generated/services.js'
 import {
   EventType,
   type KeyDiff,
   type KeyValue,
   type ListHistoryRequest,
+  type RangeRequest,
   RevisionKind,
   type RevisionInfo as WireInfo,
 } from '../wire/index.js'
 import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
 import { callHistory, type PointInTime, parsePoint, revisionOf } from './history-calls.js'
 import type { KeyCodec, KeyRange } from './keys.js'
+import { isOneKey } from './one-key.js'
 import { turnIfDue } from './time-slice.js'
 import { checkOptions } from './values.js'
 import type { ReasonOptions } from './writes.js'
@@ -45,8 +48,10 @@ export type HistoryEntry<Value> = RevisionInfo &
   )
 
 interface ScopeOptions {
-  /** Selects only the key that equals the first argument, instead of all keys that start with it. */
+  /** Selects only the key that equals the first argument, even if there is a folder of that name. */
   readonly singleKey?: boolean | undefined
+  /** Allows an empty prefix outside a namespace, which selects every key. A rollback of `/` needs it too. */
+  readonly all?: boolean | undefined
 }
 
 export interface HistoryOptions extends ClientCallOptions, MalformedValueOptions {
@@ -149,9 +154,21 @@ function rangeOf(keys: KeyCodec, target: string | { readonly prefix: string }): 
   return keys.range(target.prefix)
 }
 
-function scopeOf(keys: KeyCodec, prefix: string, { singleKey = false }: ScopeOptions): KeyRange {
+/** Validates at once. The returned function finds the keys, given the revisions that are compared. */
+function scopeOf(
+  { keys, calls }: ClientContext<unknown>,
+  prefix: string,
+  use: PrefixUse,
+  { singleKey = false, all, signal }: ScopeOptions & ClientCallOptions,
+): (revisions: readonly number[]) => Promise<KeyRange> {
   if (typeof singleKey !== 'boolean') throw new TypeError('singleKey must be a boolean')
-  return singleKey ? { key: keys.encode(prefix) } : keys.range(prefix)
+  if (!singleKey) keys.rejectWide(prefix, use, all)
+  const [key, folder] = [keys.encode(prefix), folderOf(prefix)]
+  const store = { range: (request: Partial<RangeRequest>) => calls.range(request, { signal }) }
+  return async (revisions) =>
+    singleKey || (folder !== prefix && (await isOneKey(store, key, revisions)))
+      ? { key }
+      : keys.range(folder)
 }
 
 async function* readHistory<Value>(
@@ -212,13 +229,14 @@ export async function diff<Value>(
   prefix: string,
   options: DiffOptions,
 ): Promise<DiffResult<Value>> {
-  checkOptions(options, 'since', 'until', 'singleKey', 'onError', 'signal')
+  checkOptions(options, 'since', 'until', 'singleKey', 'all', 'onError', 'signal')
   requirePoint('since', options.since)
   const { connection } = context
   const { signal, until } = options
-  const range = scopeOf(context.keys, prefix, options)
+  const findRange = scopeOf(context, prefix, 'read', options)
   const since = await revisionAt(context, options.since, { signal })
   let revision = until === undefined ? 0 : await revisionAt(context, until, { signal })
+  const range = await findRange([revision, since])
   const changes: KeyDifference<Value>[] = []
   let after: Buffer = emptyBuffer
   do {
@@ -251,13 +269,13 @@ export async function rollback(
   prefix: string,
   options: RollbackOptions,
 ): Promise<RollbackResult> {
-  checkOptions(options, 'to', 'ifUnchangedSince', 'singleKey', 'reason', 'signal')
+  checkOptions(options, 'to', 'ifUnchangedSince', 'singleKey', 'all', 'reason', 'signal')
   requirePoint('to', options.to)
   const { connection, keys } = context
   const { to, ifUnchangedSince = 0, signal } = options
-  const range = scopeOf(keys, prefix, options)
+  const findRange = scopeOf(context, prefix, 'delete', options)
   const targetRevision = await revisionAt(context, to, { signal })
-  const request = { ...range, targetRevision, ifUnchangedSince }
+  const request = { ...(await findRange([0, targetRevision])), targetRevision, ifUnchangedSince }
   const response = await callHistory(connection, HistoryService.rollback, request, options)
   const { header, restored, recreated, deleted, skipped } = response
   const skippedKeys = response.skippedKeys.map((key) => keys.decode(key))

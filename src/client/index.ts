@@ -42,6 +42,7 @@ export type { LiveChange } from './live/live-copy.js'
 export type { LiveError, LiveEvents } from './live/live-emitter.js'
 export type { Subscription } from './live/subscription.js'
 export { localRpc } from './local-rpc.js'
+export { isOneKey } from './one-key.js'
 export type { ClusterStatus, MemberReport, MemberStatus } from './operations/cluster-status.js'
 export { Mirror, type MirrorProgress } from './operations/mirror.js'
 export { readSnapshot } from './operations/snapshot.js'
@@ -60,6 +61,7 @@ export { rpcWithProcessRef } from './transport/rpc.js'
 export { type ClientTlsOptions, TlsSource } from './transport/tls-source.js'
 export type { UnreadableValueError } from './values.js'
 export type {
+  DeletePrefixOptions,
   DeletePrefixResult,
   DeleteResult,
   FenceOptions,

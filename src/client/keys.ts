@@ -1,4 +1,5 @@
 import { emptyBuffer, prefixRange, toByteString } from '../base/encoding/bytes.js'
+import { type PrefixUse, widePrefixProblem } from '../transfer/keys/prefix-rule.js'
 import { textBytes } from './values.js'
 
 /** A single key, or the keys from `key` up to but excluding `rangeEnd`. */
@@ -29,6 +30,13 @@ export class KeyCodec {
   /** Returns the range of stored keys that start with `prefix`. */
   range(prefix: string): Required<KeyRange> {
     return prefixRange(toByteString(this.encode(prefix, 'the prefix')))
+  }
+
+  /** @throws TypeError if the prefix may come from an unset variable, and `all` is not set */
+  rejectWide(prefix: string, use: PrefixUse, all = false): void {
+    const problem = widePrefixProblem(toByteString(this.encode(prefix, 'the prefix')), use)
+    if (problem === undefined || all) return
+    throw new TypeError(`${problem}; check for an unset variable, or pass { all: true }`)
   }
 
   /** Returns the codec of a nested namespace. */

@@ -136,6 +136,7 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   limit: positiveInteger,
   pageSize: positiveInteger,
   maxAttempts: positiveInteger,
+  all: boolean,
   previous: boolean,
   expand: boolean,
   signal: ['an AbortSignal', isSignal],

@@ -47,6 +47,11 @@ export interface PutOptions extends WriteOptions {
   readonly lease?: Lease | undefined
 }
 
+export interface DeletePrefixOptions extends FenceOptions {
+  /** Allows the prefixes `""` and `/` outside a namespace, where they can select every key. */
+  readonly all?: boolean | undefined
+}
+
 /** Asks for the entries that a write replaces or deletes. */
 export interface WithPrevious {
   readonly previous: true
@@ -125,9 +130,10 @@ export async function deleteKey<Value>(
 export async function deletePrefix<Value>(
   context: ClientContext<Value>,
   prefix: string,
-  options: FenceOptions & Partial<WithPrevious>,
+  options: DeletePrefixOptions & Partial<WithPrevious>,
 ): Promise<number | DeletePrefixResult<Value>> {
-  checkOptions(options, 'ifHeld', 'previous', 'reason', 'signal')
+  checkOptions(options, 'all', 'ifHeld', 'previous', 'reason', 'signal')
+  context.keys.rejectWide(prefix, 'delete', options.all)
   const { previous = false } = options
   const request = DeleteRangeRequest.create({ ...context.keys.range(prefix), prevKv: previous })
   const { deleted, prevKvs } = await deleteRange(context, prefix, request, options)

@@ -23,7 +23,7 @@ describe.each(ways)('%s', (way) => {
     await client.put('db-replica', 'wanted')
     const { changes, revision } = await client.diff('db', { since, singleKey: true })
     expect(changes).toMatchObject([{ type: 'changed', key: 'db' }])
-    expect((await client.diff('db', { since })).changes).toHaveLength(2)
+    expect((await client.diff('db', { since })).changes).toEqual(changes)
     await client.put('db', 'busy')
     await expect(
       client.rollback('db', { singleKey: true, to: since, ifUnchangedSince: revision }),
@@ -37,6 +37,33 @@ describe.each(ways)('%s', (way) => {
       )
     }
     expect([await client.get('db'), await client.get('db-replica')]).toEqual(['good', 'wanted'])
+  })
+
+  test('a rollback of a name without its slash spares the neighbors', async () => {
+    const client = view()
+    const to = await client.put('shop/port', 'good')
+    for (const key of ['shop/port', 'shop-secrets/key', 'shopping']) await client.put(key, 'new')
+    expect(await client.rollback('shop', { to })).toMatchObject({ restored: 1, deleted: 0 })
+  })
+
+  test('a prefix from an unset variable selects every key only with all', async () => {
+    await using own = await ServedClient.create(way)
+    const { client } = own
+    const to = await client.put('a', '1')
+    await client.put('/b', '1')
+    for (const call of [
+      () => client.deletePrefix(''),
+      () => client.deletePrefix('/'),
+      () => client.namespace('').deletePrefix(''),
+      () => client.rollback('', { to }),
+      () => client.rollback('/', { to }),
+      () => client.diff('', { since: to }),
+    ]) {
+      await expect(call()).rejects.toThrow('pass { all: true }')
+    }
+    expect((await client.diff('/', { since: to })).changes).toHaveLength(1)
+    expect(await client.rollback('', { to, all: true })).toMatchObject({ deleted: 1 })
+    expect(await client.deletePrefix('', { all: true })).toBe(1)
   })
 
   test('every kind of write records its time and reason', async () => {

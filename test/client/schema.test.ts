@@ -30,7 +30,7 @@ describe.each(cases)('%s client with a %s schema', (way, _kind, schema) => {
     for (const entries of [await client.list(''), await take(client.scan(''), 2)]) {
       expect(entries.map(({ value }) => value)).toEqual([good(2), good(3)])
     }
-    const { previous } = await client.deletePrefix('', { previous: true })
+    const { previous } = await client.deletePrefix('', { all: true, previous: true })
     expect(previous.map(({ value }) => value)).toEqual([good(2), good(3)])
   })
 

@@ -1,4 +1,5 @@
 import { shellWord } from '../../base/encoding/quoting.js'
+import { widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
 
 /**
  * Returns a command line for the user to paste into a shell.
@@ -14,4 +15,10 @@ export function printedCommand(
   const hasDash = operands.some((each) => each.startsWith('-'))
   const words = hasDash ? [...options, '--', ...operands] : [...operands, ...options]
   return `metastore ${name} ${words.map(shellWord).join(' ')}`
+}
+
+/** Returns the flags that a printed command needs to select this key or prefix. */
+export function scopeFlags(name: string, isKey: boolean | undefined): string[] {
+  if (isKey) return ['--exact']
+  return widePrefixProblem(name, 'delete') === undefined ? [] : ['--all']
 }

@@ -20,7 +20,7 @@ const sessions: (string | Step)[][] = [
     { line: 'watch a/x --rev 4', until: '}' },
     'undo 4 --dry-run',
     'undo 4 --yes',
-    'rollback "" --to 1 --dry-run',
+    'rollback "" --all --to 1 --dry-run',
     'rollback a/ --to 4 --yes',
     'del a/x --dry-run',
     'del a/x',

@@ -8,7 +8,7 @@ import { type Diagnosis, diagnose } from '../../../client/rollout/state/diagnosi
 import type { Rejected } from '../../../client/rollout/state/rejections.js'
 import type { PastEntry, ReadPast } from '../../../client/rollout/state/settings-changes.js'
 import { UndoError, type UndoPlan } from '../../../transfer/index.js'
-import { printedCommand } from '../../output/printed-command.js'
+import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
 import { findSkipped } from '../shared/find-skipped.js'
 import { entryOf } from '../shared/stored-entries.js'
@@ -112,7 +112,7 @@ async function undoOf(
     case 'revision':
       return commandFor(culprit.revision, options)
     case 'prefix': {
-      const flags = [...(exact ? ['--exact'] : []), '--to', String(goodAt)]
+      const flags = [...scopeFlags(culprit.prefix, exact), '--to', String(goodAt)]
       const command = printedCommand('rollback', [culprit.prefix], flags, options.endpoints)
       return {
         advice: `Several changes were rejected. To return to the settings in use: ${command}`,

@@ -128,16 +128,27 @@ test('rollback changes nothing without a yes, or after a change since the previe
   expect(await values()).toBe('a/new 1 a/port 82')
 })
 
-test('--exact selects one key, unlike a prefix', async () => {
+test('a name without its slash selects the folder, or else the key', async () => {
+  const { run, json, values } = await start()
+  for (const key of ['a', 'ab', 'a-secrets/key', 'a/port-2']) await run(`put ${key} 9`)
+  const keysOf = async (words: string) =>
+    (await json(`diff ${words} --since 3`)).map(({ before, after }) => (before ?? after).key)
+  expect(await keysOf('a')).toEqual(['a/new', 'a/old', 'a/port', 'a/port-2'])
+  for (const key of ['a/port', 'a/old']) expect(await keysOf(key)).toEqual([key])
+  expect(await keysOf('a --exact')).toEqual(['a'])
+  expect(await keysOf('a/por')).toEqual([])
+  expect((await run('rollback a/port --to 3 --yes')).out).toContain('rollback a/port --exact --to')
+  expect(await values()).toBe('a/new 1 a/port 80 a/port-2 9')
+  expect((await run('rollback a --to 3 --yes')).out).toContain('rollback a/ --to')
+  expect((await run('ls')).out).toBe('a\na-secrets/key\na/old\na/port\nab\n')
+  expect((await run('rollback  --all --to 3 --yes')).out).toContain("rollback '' --all --to")
+  expect((await run('ls')).out).toBe('a/old\na/port\n')
+})
+
+test('--exact selects one key', async () => {
   const key = 'a/port --exact'
   const { run, json, values, endpoints } = await start()
   await run('put a/port-2 90')
-  for (const words of ['diff a/port --since 3', 'rollback a/port --to 4 --dry-run']) {
-    expect((await run(words)).err).toMatch(/warning: .* 1 other changed key; .* add --exact\n$/)
-  }
-  for (const words of ['diff a/por --since 3', 'diff a/new --since 3', 'diff a/ --since 3']) {
-    expect((await run(words)).err).toBe('')
-  }
   expect(await json(`diff ${key} --since 3`)).toMatchObject([{ after: { value: '81' } }])
   const undo = `rollback ${key} --to 7 --endpoints ${endpoints}`
   expect(await run(`rollback ${key} --to 3 --yes`)).toEqual({
@@ -315,7 +326,9 @@ test.each([
   ['diff a', 'diff: missing --since'],
   ['diff a --since 5 --until 4', '--until: must not be before --since'],
   ['rollback a --yes', 'rollback: missing --to'],
-  ['rollback  --to 5m --yes', 'add --all'],
+  ['rollback  --to 5m', 'add --all'],
+  ['rollback / --to 5m --yes', 'add --all'],
+  ['diff  --since 5m', 'add --all'],
   [`del a --reason ${'x'.repeat(1025)}`, '--reason: invalid reason'],
 ])('rejects invalid arguments without a server (%#)', async (words, problem) => {
   const result = await runWords([

@@ -12,7 +12,7 @@ const progressLine = /^metastore: waiting: (.*)\n/gm
 export async function openFleet(endpoint: string) {
   const client = connect(endpoint)
   onTestFinished(() => client.close())
-  await client.deletePrefix('')
+  await client.deletePrefix('', { all: true })
   const lease = await client.lease({ ttlSeconds: 600 })
   const env = { ETCDCTL_ENDPOINTS: endpoint }
   const run = (line) => runLine(line, env)
