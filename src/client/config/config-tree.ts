@@ -28,8 +28,8 @@ export interface Setting {
   readonly revision: number
   /** The parsed value, kept only if it is a primitive, which no schema can modify. */
   primitive?: unknown
-  /** The texts that references have put into `bytes`. */
-  readonly inserted?: readonly string[]
+  /** Lists the texts that references have put into `bytes`. */
+  readonly inserted?: (() => string[]) | undefined
 }
 
 /** The snapshots of a configuration share the entries of unchanged keys. */

@@ -21,7 +21,7 @@ export function expandedSettings(layers: readonly Setting[][], revision: number)
     settings.map((setting, at) => {
       const entry = expansion.layers[layer]?.entries[at]
       if (entry === undefined || entry === written[layer]?.entries[at]) return setting
-      const inserted = [...(expansion.inserted.get(setting.key) ?? [])]
+      const inserted = expansion.inserted.get(setting.key)
       return { ...setting, bytes: fromByteString(entry[1]), primitive: undefined, inserted }
     }),
   )

@@ -50,7 +50,7 @@ export function mismatchError(mismatch: Mismatch): UnreadableValueError {
     const { key, name } = blame(path, mismatch)
     const field = path.slice(name.split('/').length).join('.')
     const related = settings.filter((each) => contains(each, path) || isBelow(each, path))
-    const texts = related.flatMap((each) => textsOf([parsedValue(each), each.inserted]))
+    const texts = related.flatMap((each) => textsOf([parsedValue(each), each.inserted?.()]))
     const message = withoutValues(issue.message, texts)
     const reason = excerpt(field === '' ? message : `${field}: ${message}`)
     return key === first.key ? reason : `${quote(key)}: ${reason}`

@@ -1,96 +1,112 @@
 // Finds what the name in a reference stands for: the variable that `run` would set.
 
-import { decodeUtf8, fromText } from '../../base/encoding/byte-string.js'
-import { maskSecrets, secretMask } from '../../domain/keys/secrets.js'
-import { type FlatOptions, isJson } from './flat-settings.js'
+import { decodeUtf8 } from '../../base/encoding/byte-string.js'
+import { maskSecrets } from '../../domain/keys/secrets.js'
+import type { FlatOptions } from './flat-settings.js'
 import { type Layer, mergeFlat, textOf } from './layered-entries.js'
-import { replaceReferences } from './reference-syntax.js'
-import { settingId, variablesOf } from './variables.js'
+import { keepsSpelling, settingId, variablesOf, yieldsName } from './variables.js'
 
 export interface TargetOptions extends FlatOptions {
   /** Inserts a mask in place of what looks like a secret. */
   readonly masksSecrets?: boolean
 }
 
-export interface Target {
-  /** The text of its variable. */
-  readonly text: string
-  /** The value with its JSON quotes, unless the variable is only a part of one. */
-  readonly stored: string | undefined
-  /** The size of the unmasked text. */
-  readonly bytes: number
+/** A value that may have references. */
+export interface Site {
+  /** Includes the prefix. */
+  readonly key: string
+  readonly stored: string
+  readonly layer: number
+  /** How many layers were merged when the value was found. */
+  readonly scope: number
 }
 
-export type TargetFault = 'unknown' | 'ambiguous' | 'binary' | 'chained'
-
-interface Source {
-  /** Undefined for binary data. */
-  readonly stored: string | undefined
+/** A variable, before it is expanded. */
+export interface Source extends Site {
+  readonly name: string
   readonly text: string
+  /** Otherwise the variable is only a part of the value. */
   readonly isWhole: boolean
   readonly isMasked: boolean
 }
 
+type Found = Source | 'ambiguous' | 'binary'
+
 /** Keys that have no variable name, or share one, matter only to a reference that needs them. */
-export function targetsOf(
-  layers: readonly Layer[],
-  options: TargetOptions,
-): (name: string) => Target | TargetFault {
+export class Targets {
+  readonly #layers: readonly Layer[]
+  readonly #options: TargetOptions
+  readonly #scopes = new Map<number, Map<string, Found>>()
+
+  constructor(layers: readonly Layer[], options: TargetOptions) {
+    this.#layers = layers
+    this.#options = options
+  }
+
+  /**
+   * Looks up a name in `string`, which is all or a part of the site's value. A variable's own name
+   * means the value that it overrides.
+   */
+  find(name: string, site: Site, string: string): Found | 'unknown' | 'itself' {
+    const near = this.#inScope(site.scope, name)
+    const isOwn =
+      typeof near === 'object' && near.key === site.key && (near.isWhole || near.text === string)
+    if (isOwn) return this.#inScope(site.layer, name) ?? 'itself'
+    return this.#inScope(this.#layers.length, name) ?? 'unknown'
+  }
+
+  has(name: string): boolean {
+    return this.#inScope(this.#layers.length, name) !== undefined
+  }
+
+  #inScope(scope: number, name: string): Found | undefined {
+    if (scope === 0) return undefined
+    const sources =
+      this.#scopes.get(scope) ?? sourcesOf(this.#layers.slice(0, scope), this.#options)
+    this.#scopes.set(scope, sources)
+    return sources.get(idOf(name, this.#options))
+  }
+}
+
+function idOf(name: string, { names }: FlatOptions): string {
+  return names === 'dotnet' ? settingId(name, names) : name
+}
+
+function sourcesOf(layers: readonly Layer[], options: TargetOptions): Map<string, Found> {
   const { names, masksSecrets } = options
-  const idOf = (name: string): string => (names === 'dotnet' ? settingId(name, names) : name)
   const textsOf = (key: string, stored: string) =>
     new Map(variablesOf([[key, stored]], options).variables.map(({ name, text }) => [name, text]))
-  const sources = new Map<string, Source | 'ambiguous'>()
+  const sources = new Map<string, Found>()
   const merged = mergeFlat(layers, options, (key) => settingId(key, names))
-  for (const [at, { prefix, entries }] of merged.entries()) {
+  for (const [layer, { prefix, entries }] of merged.entries()) {
     const own = new Set<string>()
-    const unmerged = new Map(layers[at]?.entries)
+    const keys = new Set(entries.map(([key]) => key))
+    const unmerged = new Map(layers[layer]?.entries)
     for (const [bytes, value] of entries) {
       const [key, stored] = [textOf(bytes), decodeUtf8(value)]
+      const site = { key: prefix + key, stored: stored ?? '', layer, scope: layers.length }
       // Any prefix may have contributed to a merged value.
       const origins = unmerged.get(bytes) === value ? [{ prefix }] : layers
       const mask = (text: string, origin: Pick<Layer, 'prefix'>): string =>
         maskSecrets(origin.prefix + key, text) ?? text
-      const texts = textsOf(key, stored ?? '')
-      const shown = masksSecrets ? textsOf(key, origins.reduce(mask, stored ?? '')) : texts
+      const texts = textsOf(key, site.stored)
+      const shown = masksSecrets ? textsOf(key, origins.reduce(mask, site.stored)) : texts
       for (const [name, text] of texts) {
-        const id = idOf(name)
-        const isMasked = text !== '' && shown.get(name) !== text
-        const source = { stored, text, isWhole: id === settingId(key, names), isMasked }
+        const id = yieldsName(key, names, keys) ? key : idOf(name, options)
+        const isWhole = idOf(name, options) === settingId(key, names)
+        const isMasked = shown.get(name) !== text
+        // A JSON string can spell a lone surrogate.
+        const isBinary = stored === undefined || /\p{Surrogate}/u.test(text)
+        const source = isBinary ? 'binary' : { ...site, name, text, isWhole, isMasked }
         sources.set(id, own.has(id) ? 'ambiguous' : source)
         own.add(id)
       }
     }
   }
-  const known = new Map<string, Target | TargetFault>()
-  return (name) => {
-    const id = idOf(name)
-    const source = sources.get(id) ?? 'unknown'
-    if (typeof source === 'string') return source
-    const target = known.get(id) ?? targetOf(source, options)
-    known.set(id, target)
-    return target
+  // As in `run`, an overridden key's spelling gets the value that overrides it.
+  for (const [key] of layers.flatMap(({ entries }) => entries)) {
+    const source = keepsSpelling(key, names) && sources.get(settingId(key, names))
+    if (source && !sources.has(key)) sources.set(key, source)
   }
-}
-
-function targetOf(source: Source, { names }: FlatOptions): Target | TargetFault {
-  const { stored } = source
-  // A JSON string can spell a lone surrogate.
-  if (stored === undefined || /\p{Surrogate}/u.test(source.text)) return 'binary'
-  let isChained = false
-  const unescaped = (value: string): string =>
-    replaceReferences(value, names, () => {
-      isChained = true
-      return ''
-    })
-  const text = unescaped(source.text)
-  if (isChained) return 'chained'
-  const bytes = fromText(text).length
-  if (source.isMasked) return { text: secretMask, stored: undefined, bytes }
-  return { text, stored: source.isWhole ? withoutPadding(unescaped(stored)) : undefined, bytes }
-}
-
-/** The space around a JSON value is not in `bytes`, so copies of it would escape the size limit. */
-function withoutPadding(stored: string): string {
-  return isJson(stored) ? stored.trim() : stored
+  return sources
 }

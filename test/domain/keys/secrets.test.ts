@@ -77,6 +77,7 @@ describe('maskSecrets', () => {
     ['links', 'https://fishhooks.test/a https://a.test/webhooks', undefined],
     ['db/url', 'http://db:80/@x', undefined],
     ['header', `Bearer \${API_TOKEN:-x y} z`, `Bearer \${API_TOKEN:-********} z`],
+    ['header', `\${A:-\${API_TOKEN-x{y}z}} z`, `\${A:-\${API_TOKEN-********}} z`],
     ['header', `\${API_TOKEN} \${API_TOKEN:-} \${HOST:-db}`, undefined],
     ['file', 'A=1\r\nexport DB_PASS=x y\r\nB=2', 'A=1\r\nexport DB_PASS=********\r\nB=2'],
     ['file', 'db:\n  token: |\n    x\n  port: 1\n', 'db:\n  token: ********\n  port: 1\n'],

@@ -87,6 +87,7 @@ describe.each(['run', 'export env', 'export nested-json', 'config'])('%s', (name
     ['$${DB_PASSWORD} $DB_PASSWORD $$ $', {}, '${DB_PASSWORD} $DB_PASSWORD $$ $'],
     ['${A}{DB_PASSWORD} ${B}', { 'settings/a': '$', 'settings/b': '$${A}' }, '${DB_PASSWORD} ${A}'],
     [template, { 'secrets/db/password': 'é"\\$&\n' }, 'pg://app:é"\\$&\n@db'],
+    ['${GONE-${A:?}}', { 'settings/a': '${DB_PASSWORD:+{${DB_PASSWORD}}}' }, '{hunter2}'],
     ['${GONE}', { 'secrets/db/url': 'overridden' }, 'overridden'],
   ])('turns %s with %j into %j', async (url, others, result) => {
     const loaded = await load({ 'settings/db/url': url, ...others })
@@ -101,7 +102,12 @@ describe.each(['run', 'export env', 'export nested-json', 'config'])('%s', (name
     ['an unknown name', { 'settings/db/url': 'pg://${GONE}' }, /db\/url": \$\{GONE\} is not/],
     ['an inherited name', { 'settings/db/url': '${PATH}' }, /\$\{PATH\} is not/],
     ['a key outside the prefixes', { 'settings/db/url': '${X}', x: '1' }, /\$\{X\} is not/],
-    ['a chain', { 'secrets/db/password': 'hunter${A:-2}' }, /another value with references/],
+    ['a cycle', { 'secrets/db/password': 'hunter${DB_URL}' }, /leads back to this key/],
+    [
+      'a missing required value',
+      { 'settings/db/url': '${KEY:?ask ${DB_PASSWORD}}' },
+      /required.*ask/,
+    ],
     ['a password like a reference', { 'secrets/db/password': 'a${hunter}' }, /password": a ref/],
     ['a binary value', { 'secrets/db/password': Buffer.from('hunter\xff', 'latin1') }, /UTF-8/],
     [

@@ -18,7 +18,7 @@ const argumentValues = {
   item: new RegExp(String.raw`${quotedArgument}|[^,\]\r\n]{1,4000}`, 'y'),
   line: /.+/y,
 }
-const referenceDefaults = /\$\{([\w.-]{1,200}):-([^}]*)/dg
+const referenceDefaults = /\$\{(?:([\w.-]{1,200}):|([\w.]{1,200}))-/g
 const privateKeys = /-----BEGIN [A-Z\d ]{0,40}PRIVATE KEY.*?(?:-----END [A-Z\d ]{0,60}-----|$)/dgs
 const urlPasswords = /:\/\/[^ \t\r\n/:"]*:([^ \t\r\n/"]+)@/dg
 /** With these schemes, a user without a real password is a token. */
@@ -118,9 +118,16 @@ function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
 
 /** Finds the default of a reference to a secret, as in `${DB_PASSWORD:-x}`. */
 function* defaultSecrets(text: string): Generator<Span> {
-  for (const { 1: name = '', indices } of text.matchAll(referenceDefaults)) {
-    const [start, end] = indices?.[2] ?? [0, 0]
-    if (end > start && namesSecret(name, text, start)) yield { start, end, name }
+  let end = 0
+  for (const { 0: head, 1: dashed, 2: plain, index } of text.matchAll(referenceDefaults)) {
+    const [name, start] = [dashed ?? plain ?? '', index + head.length]
+    if (index < end || !namesSecret(name, text, start)) continue
+    let depth = 0
+    for (end = start; end < text.length && (text[end] !== '}' || depth > 0); end++) {
+      if (text[end] === '{') depth++
+      else if (text[end] === '}') depth--
+    }
+    if (end > start) yield { start, end, name }
   }
 }
 
