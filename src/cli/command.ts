@@ -1,6 +1,7 @@
 import { hasCode, messageOf } from '../base/errors/errors.js'
 import { redactUrlsIn } from '../base/network/redact-url.js'
 import { readConfigText } from '../member/configuration/index.js'
+import { rejectAlteredArguments } from './altered-text.js'
 import { loadHandler } from './handlers.js'
 import { drained, printProblem } from './output/printing.js'
 import { type Invocation, readInvocation } from './parsing/command-line.js'
@@ -19,6 +20,9 @@ export async function runCommand(process: CommandProcess): Promise<number> {
       environment: env,
       readFile: readConfigText,
     })
+    if (invocation.kind !== 'print') {
+      rejectAlteredArguments(invocation.kind === 'serve' ? 'serve' : invocation.name, argv.slice(2))
+    }
     if (invocation.kind === 'subcommand') return await runSubcommand(invocation, process)
   } catch (error) {
     // A URL that was given instead of a path comes back in errors of the file system.

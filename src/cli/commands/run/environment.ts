@@ -16,6 +16,7 @@ import {
   type Variable,
   variablesOf,
 } from '../../../transfer/keys/index.js'
+import { rejectAlteredVariables } from '../../altered-text.js'
 import { withoutCredentials } from '../shared/client-flags.js'
 import type { Environment } from './supervisor.js'
 import { loadsCode } from './unsafe-variables.js'
@@ -58,6 +59,8 @@ export class VariableError extends Error {
 
 export interface EnvironmentOptions extends FlatOptions {
   readonly inherited: Readonly<Record<string, string | undefined>>
+  /** The inherited variables that were not UTF-8, which the program must not get. */
+  readonly altered?: readonly string[]
   /** Names that keys may set although they load code. */
   readonly allowed: readonly string[]
   readonly expands?: boolean
@@ -126,6 +129,8 @@ export function buildEnvironment(
     environment.set(name, text)
   }
   if (problems.length > 0) throw new VariableError(problems)
+  const { altered = [] } = options
+  rejectAlteredVariables(altered.filter((name) => environment.get(name) === inherited[name]))
   // An overridden key's spelling gets the value that overrides it.
   for (const [key] of layers.flatMap(({ entries }) => entries)) {
     const variable = keepsSpelling(key, names) && stored.get(settingId(key, names))

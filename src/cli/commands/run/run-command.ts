@@ -7,6 +7,7 @@ import type { Probe } from '../../../client/rollout/readiness.js'
 import { newIdentity } from '../../../client/rollout/reporter.js'
 import { maskOutput } from '../../../domain/keys/secrets.js'
 import { emptyPrefixWarning } from '../../../transfer/keys/index.js'
+import { alteredVariables } from '../../altered-text.js'
 import { printProblem } from '../../output/printing.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -40,6 +41,7 @@ export async function runProgram(
   const { cacheFile, probe, ...settings } = readFlags(flags)
   const variables = {
     inherited: process.env,
+    altered: alteredVariables(process.env),
     allowed: flags['allow-env'],
     isTyped: decodesValues(flags),
     expands: flags.expand,

@@ -14,6 +14,7 @@ import {
 } from '../../../client/index.js'
 import type { Reporter } from '../../../client/rollout/reporter.js'
 import type { StoredEntry } from '../../../transfer/index.js'
+import { alteredVariables, rejectAlteredVariables } from '../../altered-text.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -133,6 +134,9 @@ function hooksOf(
   const hook = (name: 'check' | 'reload', signal: AbortSignal) => {
     const command = flags[name]
     if (command === undefined) return undefined
+    rejectAlteredVariables(
+      alteredVariables(process.env).filter((each) => env[each] === process.env[each]),
+    )
     return (path = resolve(file.path)) => runHook({ name, command, env, clock }, path, signal)
   }
   return { check: hook('check', stop), reload: hook('reload', overdue.signal) }
