@@ -1,0 +1,113 @@
+// With default flags, what a file says reaches every reader.
+
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
+import { schemaProblems } from '../../src/cli/commands/transfer/schema-check.js'
+import { mergeSettings, settingsOf } from '../../src/client/config/config-tree.js'
+import {
+  type ConfigFormat,
+  planImport,
+  readImportFile,
+  writeConfigFile,
+} from '../../src/transfer/index.js'
+import { cases } from '../support/effort.js'
+import { awkwardText, exported, typedValue } from './config-arbitraries.js'
+
+const nestedFormats = ['nested-json', 'nested-yaml', 'toml'] as const
+const flatFormats = ['env', 'properties'] as const
+
+const lookalike = fc
+  .tuple(
+    fc.constantFrom('', '', ' '),
+    fc.oneof(fc.constantFrom('null', 'false', '1.10', '-0', '1e400', '""'), typedValue('env')),
+    fc.constantFrom('', '', '\n'),
+  )
+  .map((parts) => parts.join(''))
+const text = fc.oneof(awkwardText, lookalike)
+const quoted = text.map((each) => JSON.stringify(each))
+
+/** Pairs of a name that every format keeps, and a value as JSON. */
+const settings = (value: fc.Arbitrary<string>) =>
+  fc
+    .array(value, { minLength: 1, maxLength: 9 })
+    .map((all) => all.map((json, at) => [`V${at}`, json]))
+
+const mapped = (pairs: string[][], convert: (json: string) => unknown) =>
+  Object.fromEntries(pairs.map(([name, json]) => [name, convert(json)]))
+
+function variableOf(json: string): string {
+  if (json === 'null') return ''
+  return json.startsWith('"') ? JSON.parse(json) : json
+}
+
+/** JavaScript has no number for a larger integer, so it keeps its digits as a string. */
+function parsedOf(json: string): unknown {
+  return JSON.parse(
+    json.replace(/"(?:[^"\\]|\\.)*"|(\d{16,})/g, (all, big) => (big ? `"${big}"` : all)),
+  )
+}
+
+/** Imports a file of the pairs, and gives the result to each reader. */
+async function imported(format: ConfigFormat, pairs: string[][]) {
+  const bytes = Buffer.from((await exported(format, pairs, true)).text)
+  const read = (typed?: boolean) =>
+    readImportFile(bytes, { format: format.replace('nested-', '') as never, prefix: 'p/', typed })
+  const file = await read()
+  const { entries } = file
+  const layer = entries.map(({ key, value }) => ({
+    key: Buffer.from(key, 'latin1'),
+    value: Buffer.from(value, 'latin1'),
+  }))
+  const snapshot = { layers: [layer] }
+  let validated: unknown
+  schemaProblems((value) => (validated = value), 'p/', entries)
+  const options = { inherited: {}, allowed: [], isTyped: true }
+  return {
+    variables: Object.fromEntries(buildEnvironment(layersOf(snapshot, ['p/']), options, () => {})),
+    config: mergeSettings(settingsOf(snapshot, ['p/'], { decode: String })),
+    validated,
+    driftOverTyped: planImport(file, (await read(true)).entries, {}).changes,
+    async expectExports(formats: readonly ConfigFormat[]) {
+      for (const format of formats) {
+        const { text } = await writeConfigFile(entries, {
+          format,
+          prefix: 'p/',
+          isTyped: true,
+          reader: 'sh',
+        })
+        expect(text).toBe((await exported(format, pairs, true)).text)
+      }
+    },
+  }
+}
+
+test.each(nestedFormats)('%s keeps its values, types and spellings', async (format) => {
+  const property = fc.asyncProperty(
+    settings(fc.oneof(quoted, typedValue(format))),
+    async (pairs) => {
+      const { expectExports, ...readers } = await imported(format, pairs)
+      const object = mapped(pairs, parsedOf)
+      const variables = mapped(pairs, variableOf)
+      expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
+      await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
+    },
+  )
+  await fc.assert(property, { numRuns: cases(50) })
+})
+
+test.each(flatFormats)('%s keeps its text', async (format) => {
+  const property = fc.asyncProperty(settings(quoted), async (pairs) => {
+    const { variables, config, validated, driftOverTyped, expectExports } = await imported(
+      format,
+      pairs,
+    )
+    expect([variables, validated, driftOverTyped]).toEqual([mapped(pairs, variableOf), config, []])
+    for (const [name, text] of Object.entries(variables)) {
+      if (config[name] instanceof Object) expect(config[name]).toEqual(parsedOf(text))
+      else expect(String(config[name])).toBe(text)
+    }
+    await expectExports(flatFormats)
+  })
+  await fc.assert(property, { numRuns: cases(50) })
+})
