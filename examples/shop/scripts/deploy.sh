@@ -9,7 +9,7 @@ case "$*" in
   *) echo 'usage: npm run deploy [-- --no-wait]' >&2; exit 2 ;;
 esac
 
-metastore import settings.yaml --prefix shop/settings/ --typed --prune \
+metastore import settings.yaml --prefix shop/settings/ --prune \
   --schema settings.schema.json --reason "${REASON:-deploy}"
 
 if [ "$*" != --no-wait ]; then
