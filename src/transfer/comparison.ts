@@ -2,8 +2,8 @@
 
 import { type CopyChange, withoutClientKeys } from './copy-plan.js'
 import { noKeysError, type PairRequest, readPair } from './copy-reading.js'
-import { parseSetting } from './keys/index.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
+import { valueToStore } from './stored-value.js'
 import type { TransferStore } from './transfer-store.js'
 
 export interface Difference {
@@ -54,7 +54,7 @@ export function changeOfDifference({ name, first, second }: Difference): CopyCha
   return { key, before: first, after: second?.value, counterpart: first?.key }
 }
 
+/** Whether an import of the first value would keep the second. */
 function isSameValue(first: ByteString, second: ByteString): boolean {
-  const value = parseSetting(first)
-  return first === second || (typeof value === 'string' && value === parseSetting(second))
+  return valueToStore({ value: first, comparedBy: 'value' }, second) === second
 }

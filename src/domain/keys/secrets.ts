@@ -136,10 +136,19 @@ export interface ValuePair {
   readonly after: string | undefined
 }
 
-/** Masks both sides of a diff. Returns undefined if neither has a secret. */
-export function maskDiff(key: string, { before, after }: ValuePair): ValuePair | undefined {
-  const old = before === undefined ? undefined : maskSecrets(key, before)
-  const wanted = after === undefined ? undefined : maskSecrets(key, after, before)
+/**
+ * Masks both sides of a diff. Returns undefined if neither has a secret.
+ * @param counterpart Another key of the same value, as in a copy, which may look secret instead.
+ */
+export function maskDiff(
+  key: string,
+  { before, after }: ValuePair,
+  counterpart?: string,
+): ValuePair | undefined {
+  const keyOf = (value: string) =>
+    counterpart !== undefined && namesSecret(counterpart, value) ? counterpart : key
+  const old = before === undefined ? undefined : maskSecrets(keyOf(before), before)
+  const wanted = after === undefined ? undefined : maskSecrets(keyOf(after), after, before)
   if (old === undefined && wanted === undefined) return undefined
   return { before: old ?? before, after: wanted ?? after }
 }

@@ -68,6 +68,14 @@ export const commandRemedies = {
     commands: () => ['--force'],
     text: ([force]) => `run the command again to see the change, or add ${force} to overwrite it`,
   }),
+  'force-move': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `choose other names, or add ${force} to move anyway`,
+  }),
+  'force-pruning-copy': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `check the source and the destination, or add ${force} to prune anyway`,
+  }),
   'force-compaction': destructive({
     commands: () => ['--force'],
     text: ([force]) => `repair the backup first, or add ${force}`,
