@@ -4,10 +4,10 @@ import { formatBytes } from '../base/format.js'
 import { listMoves, VirtualRows } from '../base/virtual-rows.js'
 import { languageOf } from '../keys/format.js'
 import { LazyEditor } from '../keys/lazy-editor.js'
-import { rowValues } from './row-values.js'
+import { type DiffValues, rowValues } from './row-values.js'
 import { SecretsBar, useSecrets } from './secrets.js'
 
-export interface KeyDiff {
+export interface KeyDiff extends DiffValues {
   readonly key: Bytes
   /** Undefined if the key is added. */
   readonly before: Bytes | undefined
@@ -17,8 +17,13 @@ export interface KeyDiff {
   readonly isConflict?: boolean
 }
 
+/** What to call the two values of a diff. */
+type Sides = Readonly<Record<'before' | 'after', string>>
+
 export interface DiffViewProps {
   readonly label: string
+  /** Set for a comparison, whose rows are not changes. */
+  readonly sides?: Sides
   readonly count: number
   /** Called only for visible rows, so a large diff need not be converted up front. */
   readonly diffAt: (index: number) => KeyDiff | undefined
@@ -26,15 +31,23 @@ export interface DiffViewProps {
 
 const rowBytes = 200
 const binaryBytes = 1024
+const sidesOfChange: Sides = { before: 'Current', after: 'New' }
 
 /** A virtualized list of key changes, with the selected key's value diff below it. */
-export function DiffView({ label, count, diffAt }: DiffViewProps) {
+export function DiffView({ label, sides, count, diffAt }: DiffViewProps) {
   const id = useId()
   const [chosen, setActive] = useState(-1)
   const active = Math.min(chosen, count - 1)
   const selected = active < 0 ? undefined : diffAt(active)
   return (
     <div class="diff">
+      {sides !== undefined && (
+        <p class="row-values sides">
+          <span class="old">{sides.before}</span>
+          {' → '}
+          <span class="new">{sides.after}</span>
+        </p>
+      )}
       <VirtualRows
         role="listbox"
         idPrefix={id}
@@ -46,7 +59,7 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
         render={(index) => {
           const diff = diffAt(index)
           if (diff === undefined) return null
-          const [kind, tag] = kindOf(diff)
+          const [kind, tag] = sides === undefined ? kindOf(diff) : comparedKindOf(diff)
           return (
             // biome-ignore lint/a11y/useKeyWithClickEvents: the list has the focus and handles the keys
             <div
@@ -66,7 +79,9 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
           )
         }}
       />
-      {selected !== undefined && <ValueDiff key={selected.key} diff={selected} />}
+      {selected !== undefined && (
+        <ValueDiff key={selected.key} diff={selected} sides={sides ?? sidesOfChange} />
+      )}
     </div>
   )
 }
@@ -74,7 +89,10 @@ export function DiffView({ label, count, diffAt }: DiffViewProps) {
 function RowValues({ diff }: { readonly diff: KeyDiff }) {
   // The tag of a conflict does not say whether the key is added or deleted.
   const missing = diff.isConflict ? '(deleted)' : undefined
-  const values = useMemo(() => rowValues(diff.key, diff), [diff.key, diff.before, diff.after])
+  const values = useMemo(
+    () => rowValues(diff.key, diff),
+    [diff.key, diff.before, diff.after, diff.counterpart],
+  )
   const { before = missing, after = missing } = values
   return (
     <span class="row-values">
@@ -91,7 +109,11 @@ function kindOf({ before, after, isConflict }: KeyDiff): readonly [kind: string,
   return after === undefined ? ['delete', 'tag bad'] : ['change', 'tag']
 }
 
-function ValueDiff({ diff }: { readonly diff: KeyDiff }) {
+function comparedKindOf({ before, after }: KeyDiff): readonly [kind: string, tag: string] {
+  return before === undefined || after === undefined ? ['only', 'tag strong'] : ['differs', 'tag']
+}
+
+function ValueDiff({ diff, sides }: { readonly diff: KeyDiff; readonly sides: Sides }) {
   const { key } = diff
   const secrets = useSecrets(key, diff)
   const { before, after } = secrets
@@ -100,7 +122,7 @@ function ValueDiff({ diff }: { readonly diff: KeyDiff }) {
   const binary = (kind: string, value: Bytes | undefined) =>
     value !== undefined && (
       <pre class={`editor ${kind}`}>
-        {`${kind === 'added' ? 'New' : 'Current'} (${formatBytes(value.length)}): ${excerpt(value, binaryBytes, shownValue)}`}
+        {`${kind === 'added' ? sides.after : sides.before} (${formatBytes(value.length)}): ${excerpt(value, binaryBytes, shownValue)}`}
       </pre>
     )
   return (

@@ -1,6 +1,11 @@
 import { maskDiff, type ValuePair } from '../../domain/keys/secrets.js'
 import { type Bytes, excerpt, shownValue } from '../base/bytes.js'
 
+export interface DiffValues extends ValuePair {
+  /** The same key in the other folder of a copy or comparison. Either name can mark a secret. */
+  readonly counterpart?: Bytes | undefined
+}
+
 const rowBytes = 200
 /** Values that fit into half a row on a phone are shown from their start. */
 const shortBytes = 16
@@ -8,9 +13,9 @@ const shortBytes = 16
 const contextBytes = 8
 
 /** Both values on one line each, with secrets masked. Long ones start near their first difference. */
-export function rowValues(key: Bytes, values: ValuePair): ValuePair {
+export function rowValues(key: Bytes, values: DiffValues): ValuePair {
   // A part of a value may not parse, which would hide its secrets from the search.
-  const { before, after } = maskDiff(key, values) ?? values
+  const { before, after } = maskDiff(key, values, values.counterpart) ?? values
   const skipped = before === undefined || after === undefined ? 0 : skippedBytes(before, after)
   const line = (value: Bytes | undefined) => {
     if (value === undefined) return undefined

@@ -1,6 +1,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import { maskDiff, type ValuePair } from '../../domain/keys/secrets.js'
 import type { Bytes } from '../base/bytes.js'
+import type { DiffValues } from './row-values.js'
 
 export interface Secrets extends ValuePair {
   /** Whether the values have a secret, revealed or not. */
@@ -10,8 +11,12 @@ export interface Secrets extends ValuePair {
 }
 
 /** Returns the values to display. Revealed secrets are masked again when `view` changes. */
-export function useSecrets(key: Bytes, { before, after }: ValuePair, view?: unknown): Secrets {
-  const masked = useMemo(() => maskDiff(key, { before, after }), [key, before, after])
+export function useSecrets(key: Bytes, values: DiffValues, view?: unknown): Secrets {
+  const { before, after, counterpart } = values
+  const masked = useMemo(
+    () => maskDiff(key, values, counterpart),
+    [key, before, after, counterpart],
+  )
   // A new object for each visit, so that returning to a view does not reveal it again.
   const visit = useMemo(() => ({}), [key, view])
   const [revealed, setRevealed] = useState<object>()

@@ -33,7 +33,7 @@ export interface PreviewFormProps<Preview> {
   readonly apply: (preview: Preview, writer: Server) => Promise<void>
 }
 
-/** The body of the rollback and undo dialogs: a preview, a reason, and the button that applies it. */
+/** The body of the dialogs that write one revision: a preview, a reason, and the button that applies it. */
 export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormProps<Preview>) {
   const { words, fields, summary, warnings, children, action, needsConfirmation, apply } = props
   const { request, preview, error, reload } = props.previewed

@@ -33,11 +33,11 @@ export function describeRisks(preview: RollbackPreview): string[] {
 }
 
 /** The label of the button that makes `changes`. */
-export function describeAction(changes: readonly KeyDiff[]): string {
-  if (changes.length === 0) return 'Roll back'
+export function describeAction(changes: readonly KeyDiff[], verb = 'Roll back'): string {
+  if (changes.length === 0) return verb
   const deleted = countDeleted(changes)
   if (deleted === changes.length) return `Delete ${formatCounted(deleted, 'key')}`
-  const written = `Roll back ${formatCounted(changes.length - deleted, 'key')}`
+  const written = `${verb} ${formatCounted(changes.length - deleted, 'key')}`
   return deleted === 0 ? written : `${written} and delete ${formatCount(deleted)}`
 }
 
@@ -57,6 +57,6 @@ export function describeFailedUndo({ target }: Rollback, error: Error): string {
   return `Undo failed: ${error.message}. To retry, roll back to revision ${target}.`
 }
 
-function countDeleted(changes: readonly KeyDiff[]): number {
+export function countDeleted(changes: readonly KeyDiff[]): number {
   return changes.filter(({ after }) => after === undefined).length
 }

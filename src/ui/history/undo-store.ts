@@ -1,5 +1,6 @@
 import {
   defaultTransactionLimits,
+  defaultUndoReason,
   planUndo,
   prepareAtomicWrite,
   readTopics,
@@ -8,6 +9,7 @@ import {
   WriteConflict,
 } from '../../transfer/index.js'
 import { type Bytes, excerpt, fromBase64 } from '../base/bytes.js'
+import { formatCount } from '../base/format.js'
 import type { KeyValue } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
@@ -28,7 +30,7 @@ interface RevisionResponse {
 export async function previewUndo(
   server: Server,
   revision: number,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<UndoPreview> {
   const store = transferStoreOf(server, signal)
   const [response, limits = defaultTransactionLimits] = await Promise.all([
@@ -63,4 +65,15 @@ export async function applyUndo(server: Server, { changes }: UndoPlan): Promise<
     const name = error.key === undefined ? 'a key' : excerpt(error.key, 200)
     throw new Error(`${name} changed after the preview, so nothing was written`)
   }
+}
+
+/** Undoes a revision without a preview, unless a key has changed or was leased since. */
+export async function undoAtOnce(server: Server, revision: number): Promise<void> {
+  const { plan } = await previewUndo(server, revision)
+  const changed = plan.conflicts[0]?.key ?? plan.skipped[0]
+  if (changed !== undefined) {
+    const advice = `for a preview, undo revision ${formatCount(revision)} in Changes`
+    throw new Error(`${excerpt(changed, 200)} has changed since; ${advice}`)
+  }
+  if (plan.changes.length > 0) await applyUndo(server.withReason(defaultUndoReason(revision)), plan)
 }

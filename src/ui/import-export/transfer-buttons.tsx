@@ -4,8 +4,14 @@ import type { Bytes } from '../base/bytes.js'
 import { useSurroundings } from '../base/hooks.js'
 import { useRollback } from '../history/use-rollback.js'
 
-/** Opens the export, import and rollback dialogs, which are loaded on demand. */
-export function TransferButtons({ folder }: { readonly folder: Bytes }) {
+export interface TransferButtonsProps {
+  readonly folder: Bytes
+  /** While a key is open, Copy and Rename would seem to apply to it. */
+  readonly isKeyOpen: boolean
+}
+
+/** Opens the dialogs that work on a whole folder, which are loaded on demand. */
+export function TransferButtons({ folder, isKeyOpen }: TransferButtonsProps) {
   const { mayEdit, tell } = useSurroundings()
   const [dialog, setDialog] = useState<ComponentChildren>()
   const rollback = useRollback()
@@ -19,6 +25,19 @@ export function TransferButtons({ folder }: { readonly folder: Bytes }) {
     const { ImportDialog } = await import('./import-dialog.js')
     setDialog(<ImportDialog folder={folder} onClose={onClose} />)
   }
+  const openCompare = async () => {
+    const { CompareDialog } = await import('../copy/compare-dialog.js')
+    setDialog(<CompareDialog folder={folder} onClose={onClose} />)
+  }
+  const openCopy = async () => {
+    const { CopyDialog } = await import('../copy/copy-dialog.js')
+    setDialog(<CopyDialog folder={folder} onClose={onClose} />)
+  }
+  const openRename = async () => {
+    const { RenameDialog } = await import('../copy/rename-dialog.js')
+    setDialog(<RenameDialog folder={folder} onClose={onClose} />)
+  }
+  const isFolderOpen = !isKeyOpen && folder.endsWith('/')
   return (
     <div class="transfer">
       <button type="button" onClick={() => openExport().catch(fail)}>
@@ -32,6 +51,21 @@ export function TransferButtons({ folder }: { readonly folder: Bytes }) {
       {mayEdit && (
         <button type="button" onClick={() => rollback.open(folder)}>
           Roll back…
+        </button>
+      )}
+      {isFolderOpen && (
+        <button type="button" onClick={() => openCompare().catch(fail)}>
+          Compare…
+        </button>
+      )}
+      {isFolderOpen && mayEdit && (
+        <button type="button" onClick={() => openCopy().catch(fail)}>
+          Copy…
+        </button>
+      )}
+      {isFolderOpen && mayEdit && (
+        <button type="button" onClick={() => openRename().catch(fail)}>
+          Rename…
         </button>
       )}
       {dialog}

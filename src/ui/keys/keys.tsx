@@ -77,7 +77,7 @@ export function Keys({ selected: name, showsHistory }: KeysProps) {
         {view === 'search' && settled === '' && <p class="hint">Enter a search term.</p>}
         {view === 'search' && settled !== '' && <FoundKeys key={settled} {...shownKeys} />}
         <div class="folder-actions">
-          <TransferButtons folder={folder} />
+          <TransferButtons folder={folder} isKeyOpen={selection?.isFolder === false} />
           {selection?.isFolder !== false && <DeleteFolder folder={folder} />}
         </div>
       </section>
