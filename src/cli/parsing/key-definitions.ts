@@ -55,7 +55,7 @@ export const keyCommands = [
     operands: [['<key>', 'Key']],
     flags: [
       prefixFlag,
-      flag('--all', 'Allow an empty prefix, which deletes every key'),
+      flag('--all', 'Allow the prefixes "" and "/", which can delete every key'),
       dryRunFlag,
       flag('--json', 'Print the number of deleted keys and the revision as JSON'),
       reasonFlag,

@@ -26,7 +26,7 @@ test('import and rollback', async () => {
     await results(
       { ...file, line: `${file.line} --dry-run` },
       file,
-      'rollback "" --to 1 --dry-run',
+      'rollback "" --all --to 1 --dry-run',
       'rollback a/ --to 1 --yes --force',
       'rollback a/ --to 1 --yes',
     ),

@@ -12,6 +12,7 @@ import {
   pointOf,
   prefixAdvice,
   reasonOf,
+  rejectWidePrefixes,
   revisionOf,
   selectionOf,
 } from '../../parsing/request-flags.js'
@@ -94,10 +95,7 @@ export async function runDelete(
   const { flags, operands } = command
   const selection = selectionOf(command)
   const reason = reasonOf(command)
-  // An empty prefix is usually an unset shell variable.
-  if (operands[0] === '' && !flags.all) {
-    throw configurationError('del: an empty prefix deletes every key; add --all to confirm')
-  }
+  if (flags.prefix) rejectWidePrefixes(command, operands, 'delete')
   if (flags['dry-run']) {
     const request = { ...selection, countOnly: true }
     const { count } = await withStore(command, process, (store) => store.range(request))

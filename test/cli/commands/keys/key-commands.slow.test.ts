@@ -118,7 +118,8 @@ test('watch prints changes until interrupted', async () => {
 
 test.each([
   ['put kept', 'put: standard input is empty'],
-  ['del  --prefix', 'del: an empty prefix deletes every key; add --all'],
+  ['del  --prefix', 'del: an empty prefix selects every key'],
+  ['del / --prefix', 'add --all'],
   ['del  --all', 'del: missing key'],
   ['get ', 'get: missing key'],
   ['put kept two words', 'put: unexpected argument words'],
