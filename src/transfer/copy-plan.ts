@@ -52,13 +52,13 @@ export async function planCopy(store: TransferStore, request: CopyRequest): Prom
     ([name, { value }]): FileEntry => ({ key: destination + name, value, line: 0 }),
   )
   const file = { entries, prefix: destination, isDump: true, isPartial: false, warnings: [] }
-  const options = { hasTopic: () => false, prune: mode === 'prune', limits: unlimited }
+  const options = { hasTopic: () => false, prune: mode === 'prune', force: true, limits: unlimited }
   const imported = planImport(file, current.values(), options)
   const changes: CopyChange[] = imported.changes.map((change) => ({
     ...change,
     counterpart: source + change.key.slice(destination.length),
   }))
-  const risk = wideRisk(request) ?? (mode === 'move' ? overwriteRisk(changes) : undefined)
+  const risk = wideRisk(request) ?? (mode === 'move' ? overwriteRisk(changes) : imported.forced)
   const warnings = nestingWarnings(destination, changes, [...current.values()])
   if (mode === 'move') {
     for (const [name, before] of settings)

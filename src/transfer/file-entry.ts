@@ -23,9 +23,9 @@ export class ImportError extends Error {
   override readonly name = 'ImportError'
   readonly line: number | undefined
   /** The option that may resolve the problem. The command line and the UI each add how to set it. */
-  option: 'format' | 'document' | undefined
+  option: 'format' | 'document' | 'force' | undefined
 
-  constructor(problem: string, place?: number | Position, option?: 'format' | 'document') {
+  constructor(problem: string, place?: number | Position, option?: ImportError['option']) {
     const where = typeof place === 'object' ? describePosition(place) : `line ${place}`
     super(place === undefined ? problem : `${where}: ${problem}`)
     this.line = typeof place === 'object' ? place.line : place

@@ -3,7 +3,7 @@ import type { Dump } from './dump-entries.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { formatOfName, readDetected } from './format-detection.js'
 import { type ImportFormat, readAs, sourceOf } from './import-formats.js'
-import { endsInName } from './neighbors.js'
+import { folderOfBytes } from './keys/prefix-rule.js'
 import { type ByteString, isTransferred } from './stored-entry.js'
 import { quoteKey } from './utf8.js'
 
@@ -13,7 +13,7 @@ export interface ImportOptions {
   readonly format?: ImportFormat | undefined
   /** Which document of a YAML file to read, counted from 1. */
   readonly document?: number | undefined
-  /** Prepended to every key. For an export, it replaces the exported prefix. */
+  /** Prepended to every key, as a folder. For an export, it replaces the exported prefix. */
   readonly prefix?: ByteString | undefined
   /**
    * By default, a string is quoted only where its type needs it. True stores each value as JSON, and
@@ -31,7 +31,7 @@ export interface ImportFile {
   readonly movedFrom?: ByteString
   /** Set if the file is a copy of stored keys, as opposed to a configuration file. */
   readonly isDump?: boolean
-  /** Whether the file says that it omits some keys of its range. */
+  /** Whether the file says that it omits some keys of its range, or moves one key into a folder. */
   readonly isPartial: boolean
   /** To show before anything is written. */
   readonly warnings: readonly string[]
@@ -50,38 +50,49 @@ export async function readImportFile(
   const source = sourceOf(bytes, format ?? formatOfName(name), document, typed)
   const reading = await (format ? readAs(format, source) : readDetected(name, source))
   const file =
-    'isPartial' in reading ? placeDump(reading, prefix) : placeRelative(reading.entries, prefix)
+    'isPartial' in reading
+      ? placeDump(reading, prefix)
+      : place(reading.entries, '', prefix && folderOfBytes(prefix))
   return { ...file, warnings: [...(reading.warnings ?? []), ...file.warnings] }
 }
 
-function placeRelative(entries: Iterable<FileEntry>, prefix: ByteString | undefined): ImportFile {
-  const file = place(entries, '', prefix)
-  if (!endsInName(prefix ?? '') || file.entries[0] === undefined) return file
-  const warning = `the prefix does not end with "/", so keys look like ${quoteKey(file.entries[0].key)}`
-  return { ...file, warnings: [...file.warnings, warning] }
-}
-
-function placeDump(dump: Dump, wanted: ByteString | undefined): ImportFile {
-  const prefix = wanted ?? dump.prefix
-  const warnings: string[] = []
-  let { entries, prefix: replaced = '' } = dump
-  if (dump.prefix === undefined && wanted) {
-    // Prepending again would move `app/x` to `app/app/x`, and pruning would delete the original.
-    const listed = place(entries, '', wanted.startsWith(reservedPrefix) ? wanted : undefined, '')
-    entries = listed.entries
-    warnings.push(...listed.warnings)
-    if (listed.entries.every(({ key }) => key.startsWith(wanted))) replaced = wanted
-  }
-  const file = place(entries, replaced, prefix)
+function placeDump(dump: Dump, given: ByteString | undefined): ImportFile {
+  const start = dump.prefix ?? given ?? ''
+  // Where the keys come from is clear without a look at them only for an export of a folder.
+  const isPlain = start === '' || (dump.prefix?.endsWith('/') ?? false)
+  const listed = isPlain ? undefined : place(dump.entries, '', start, '')
+  const keys = listed?.entries.map(({ key }) => key) ?? []
+  // Prepending again would move `app/x` to `app/app/x`, and pruning would delete the original.
+  const source = keys.every((key) => key.startsWith(start)) ? start : ''
+  const { replaced, prefix, isLoneKey } = moveOf(keys, source, given ?? dump.prefix, given)
+  const file = place(listed?.entries ?? dump.entries, replaced, prefix)
+  const warnings = [...file.warnings, ...(listed?.warnings ?? [])]
   if (dump.isPartial) warnings.push('the file holds only part of the range that etcdctl read')
   const moved = replaced !== (prefix ?? '') && { movedFrom: replaced }
-  return {
-    ...file,
-    ...moved,
-    isDump: true,
-    isPartial: dump.isPartial,
-    warnings: [...file.warnings, ...warnings],
+  return { ...file, ...moved, isDump: true, isPartial: dump.isPartial || isLoneKey, warnings }
+}
+
+/**
+ * Returns which start of a dump's keys gives way to which prefix. All keys start with `source`.
+ * @throws ImportError if the keys are to move, but are neither one key nor one folder
+ */
+function moveOf(
+  keys: readonly ByteString[],
+  source: ByteString,
+  target: ByteString | undefined,
+  given: ByteString | undefined,
+): { replaced: ByteString; prefix: ByteString | undefined; isLoneKey: boolean } {
+  const [folder, prefix] = [folderOfBytes(source), target && folderOfBytes(target)]
+  const isLoneKey = keys.length === 1 && keys[0] === source && !source.endsWith('/')
+  const outside = isLoneKey ? source : keys.find((key) => !key.startsWith(folder))
+  if (outside === undefined) return { replaced: folder, prefix, isLoneKey }
+  if (given === undefined || (isLoneKey && given === source)) {
+    return { replaced: source, prefix: source, isLoneKey: false }
   }
+  if (isLoneKey) return { replaced: source.replace(/[^/]*$/, ''), prefix, isLoneKey }
+  throw new ImportError(
+    `the file has keys outside ${quoteKey(folder)}, such as ${quoteKey(outside)}; import it without a prefix, or export only that folder`,
+  )
 }
 
 /** Replaces the start of each key, and rejects keys that collide. */

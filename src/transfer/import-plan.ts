@@ -8,7 +8,8 @@ import {
 } from '../domain/keys/client-keys.js'
 import { ImportError } from './file-entry.js'
 import type { ImportFile } from './import-file.js'
-import { neighborFolder } from './neighbors.js'
+import { folderOfBytes } from './keys/prefix-rule.js'
+import { pruneProblem } from './prune-guard.js'
 import { type ByteString, isTransferred, type StoredEntry } from './stored-entry.js'
 import { valueToStore } from './stored-value.js'
 import { quoteKey } from './utf8.js'
@@ -40,16 +41,16 @@ export interface ImportPlan {
   readonly batches: readonly (readonly Change[])[]
   /** The keys that are left to their clients, in key order. */
   readonly skipped: readonly ByteString[]
-  /** Says which neighboring folders were not pruned. */
-  readonly warning: string | undefined
+  /** Why the plan is rejected without `force`, if it is. */
+  readonly forced: string | undefined
 }
 
 interface PlanOptions {
   /** From `readTopics`, for the file's entries. */
   readonly hasTopic: HasTopic
   readonly prune?: boolean
-  /** Whether to prune a {@link neighborFolder} even if the file has no keys in it. */
-  readonly pruneNeighbors?: boolean
+  /** Allows a prune that looks like a mistake, as of most keys. A mere comparison sets it too. */
+  readonly force?: boolean
   readonly limits?: TransactionLimits
 }
 
@@ -69,7 +70,8 @@ const requestOverheadBytes = 256
  * now or in the file. A configuration file that names a leased key changes its value. Consumer
  * offsets are written only if they are lost, and a rollout record never is.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
- * @throws ImportError if the file cannot be used to prune, or an entry fits no transaction
+ * @throws ImportError if the file cannot be used to prune, the prune needs `force`, or an entry fits
+ * no transaction
  */
 export function planImport(
   file: ImportFile,
@@ -80,6 +82,8 @@ export function planImport(
   const scope = prune ? pruningPrefix(file) : undefined
   const remaining = new Map<ByteString, StoredEntry>()
   for (const entry of current) remaining.set(entry.key, entry)
+  const isPruned = prunedBy(scope)
+  const stored = [...remaining.values()].filter((each) => isPruned(each) && !belongsToClient(each))
   const changes: Change[] = []
   const unchangedEntries: StoredEntry[] = []
   const add = (change: Change, line?: number): void => {
@@ -106,29 +110,24 @@ export function planImport(
     else if (holdsOffsets(entry) || holdsOffsets(before)) skipped.push(key)
     else add({ key, before, after: value }, line)
   }
-  const spared = new Set<ByteString>()
-  if (scope !== undefined) {
-    const ownFolders = new Set(file.entries.map(({ key }) => neighborFolder(scope, key)))
-    for (const [key, before] of remaining) {
-      if (!key.startsWith(scope) || !isTransferred(key, scope)) continue
-      const folder = options.pruneNeighbors ? undefined : neighborFolder(scope, key)
-      if (belongsToClient(before)) skipped.push(key)
-      else if (folder === undefined || ownFolders.has(folder))
-        add({ key, before, after: undefined })
-      else spared.add(folder)
-    }
+  for (const before of [...remaining.values()].filter(isPruned)) {
+    if (belongsToClient(before)) skipped.push(before.key)
+    else add({ key: before.key, before, after: undefined })
   }
+  const deleted = changes.filter(({ after }) => after === undefined).map(({ key }) => key)
+  const { entries } = file
+  const forced = pruneProblem({ prefix: scope ?? '', stored: stored.length, deleted, entries })
+  if (forced !== undefined && !options.force) throw new ImportError(forced, undefined, 'force')
   changes.sort((left, right) => (left.key < right.key ? -1 : 1))
   skipped.sort()
   const batches = batchesOf(changes, limits)
-  const warning = spared.size > 0 ? describeSpared([...spared]) : undefined
   return {
     changes,
     unchanged: unchangedEntries.length,
     unchangedEntries,
     batches,
     skipped,
-    warning,
+    forced,
   }
 }
 
@@ -170,10 +169,11 @@ export function transactionBytes(changes: readonly Change[]): number {
   return changes.reduce((sum, change) => sum + sizeOf(change), requestOverheadBytes)
 }
 
-function describeSpared(folders: readonly ByteString[]): string {
-  const listed = folders.slice(0, 3).map((folder) => quoteKey(folder))
-  if (folders.length > listed.length) listed.push(`and ${folders.length - listed.length} more`)
-  return `pruning keeps the folders whose names only start with the prefix: ${listed.join(', ')}`
+/** An export can have a prefix such as `shop`, whose neighbors are never pruned. */
+function prunedBy(scope: ByteString | undefined): (entry: StoredEntry) => boolean {
+  if (scope === undefined) return () => false
+  const folder = folderOfBytes(scope)
+  return ({ key }) => key.startsWith(folder) && isTransferred(key, folder)
 }
 
 /**

@@ -227,3 +227,28 @@ test('an import warns of what a service would misread, and keeps types', async (
   await page.getByText('Imported 2 changes.').waitFor()
   expect(await stored('shop')).toEqual({ version: '"1.10"', 'db/port': '1' })
 })
+
+test('a name without its slash is a folder, whose keys are mostly pruned only with Force', async () => {
+  for (const name of 'abcdef') await put(`most/${name}`, '')
+  await put('most-secrets/key', '')
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  const { dialog, choose } = await openImport(page, 'most')
+  await choose('most.yaml', 'port: 1')
+  await dialog.getByLabel('Prune').check()
+  await dialog.getByText(/would delete 6 of the 6 keys .* select Force/).waitFor()
+  await dialog.getByLabel('Force').check()
+  await dialog.getByRole('button', { name: 'Apply 7 changes' }).click()
+  await page.getByText('Imported 7 changes.').waitFor()
+  expect([await stored('most'), await stored('most-secrets')]).toEqual([{ port: '1' }, { key: '' }])
+  for (const name of ['most', 'most/port']) {
+    await page.getByRole('button', { name: 'Export…' }).click()
+    await page.getByLabel('Folder or prefix').fill(name)
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByLabel('Folder or prefix').press('Enter'),
+    ])
+    const { entries } = JSON.parse(await readFile(await download.path(), 'utf8'))
+    expect(entries).toEqual([{ key: 'most/port', value: '1' }])
+  }
+})

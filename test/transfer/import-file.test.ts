@@ -142,6 +142,32 @@ test('places keys under the prefix', async () => {
   expect(await keys('__metastore: {x: 1}\na: 1', '')).toEqual(['a'])
 })
 
+describe('an export whose prefix is no folder', () => {
+  const place = async (source: string, keys: string[], prefix?: string) => {
+    const pairs = keys.map((key): [string, string] => [key, ''])
+    const file = await readImportFile(Buffer.from(exported('json', source, pairs)), { prefix })
+    return [file.entries.map(({ key }) => key), file.isPartial]
+  }
+
+  test.each([
+    ['a', ['a/x'], 'b', ['b/x'], false],
+    ['a', ['a/x'], 'b/', ['b/x'], false],
+    ['a_', ['a_x'], 'b_', ['b_x'], false],
+    ['a', ['a/x', 'ab'], undefined, ['a/x', 'ab'], false],
+    ['a/x', ['a/x'], undefined, ['a/x'], false],
+    ['a/x', ['a/x'], 'a/x', ['a/x'], false],
+    ['a/x', ['a/x'], 'b/', ['b/x'], true],
+    ['x', ['x'], 'b', ['b/x'], true],
+    ['a/x.', ['a/x.'], 'b/', ['b/x.'], true],
+  ])('%s with %j under %s gives %j', async (source, keys, prefix, placed, isPartial) => {
+    expect(await place(source, keys, prefix)).toEqual([placed, isPartial])
+  })
+
+  test('does not move if it has the keys of neighbors', async () => {
+    await expect(place('a', ['a/x', 'ab'], 'b/')).rejects.toThrow('outside "a/", such as "ab"')
+  })
+})
+
 describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
   test('restores any bytes', async () => {
     const bytes = fc.oneof(

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import {
   concernsImport,
   defaultTransactionLimits,
-  fromText,
   importWarnings,
   planImport,
   planUndo,
@@ -18,20 +17,41 @@ const options = {
   hints: { prune: '' },
 }
 
+/** Returns the keys that a prune deletes, with a file that has only `db/port`. */
+async function pruned(prefix: string, current, force = false) {
+  const file = await readImportFile(Buffer.from('{"db":{"port":1}}'), { prefix })
+  const { changes } = planImport(file, current, { prune: true, force })
+  return changes.filter(({ after }) => after === undefined).map(({ key }) => key)
+}
+
 test.each([
-  ['shop:', true],
-  ['shop.', true],
-  ['shop_', false],
-  ['shop-', false],
-  ['shop', false],
-  ['v2', false],
-  ['café', false],
-])('a folder that continues the prefix %s is pruned: %s', async (text, isPruned) => {
-  const prefix = fromText(text)
-  const file = await readImportFile(Buffer.from('{"port":1}'), { prefix })
-  const { changes, warning } = planImport(file, [stored(`${prefix}debug/open`)], { prune: true })
-  expect(changes.some(({ after }) => after === undefined)).toBe(isPruned)
-  expect(warning === undefined).toBe(isPruned)
+  ['shop', ['shop/old', 'shopping', 'shop-secrets/key'], ['shop/old']],
+  ['shop:', ['shop:debug/open', 'shop/old'], ['shop:debug/open']],
+  ['shop_', ['shop_db/old', 'shop_old'], ['shop_db/old', 'shop_old']],
+])('the prefix %s prunes of %j only %j', async (prefix, keys, deleted) => {
+  const current = keys.map((key) => stored(key))
+  expect(await pruned(prefix, current)).toEqual(deleted)
+})
+
+test('a prefix for flat keys prunes another folder only with force', async () => {
+  const current = [stored('shop-staging/port')]
+  await expect(pruned('shop-', current)).rejects.toThrow('delete the folder "shop-staging/"')
+  expect(await pruned('shop-', current, true)).toHaveLength(1)
+})
+
+test.each([
+  [5, 0, false],
+  [6, 6, false],
+  [6, 5, true],
+  [6, 0, true],
+])('a prune of %i keys that keeps %i needs force: %s', async (deleted, kept, needsForce) => {
+  const keys = (name, length) => Array.from({ length }, (_, at) => stored(`a/${name}${at}`))
+  const locks = keys('lock', 10).map((entry) => ({ ...entry, isLeased: true }))
+  const file = { prefix: 'a/', entries: [...keys('kept', kept), ...keys('new', 10)] }
+  const current = [...keys('old', deleted), ...keys('kept', kept), ...locks]
+  const plan = (force) => planImport(file, current, { prune: true, force })
+  if (needsForce) expect(() => plan(false)).toThrow(`delete 6 of the ${6 + kept} keys under "a/"`)
+  expect(plan(needsForce).changes).toHaveLength(deleted + 10)
 })
 
 test.each([

@@ -125,6 +125,7 @@ export const clientFlags = [
   ].map((option) => option.helpGroup(connectionHeading)),
 ]
 
+export const allFlag = flag('--all', 'Allow an empty prefix, which selects every key')
 export const requiredFlag = repeatable(
   flag('--required <prefix>', 'Reject the keys while this prefix has none; repeatable'),
 )

@@ -1,4 +1,5 @@
 import {
+  allFlag,
   atFlag,
   backupKeyFlag,
   type CommandDefinition,
@@ -78,13 +79,11 @@ export const transferCommands = [
       'changes fit, and warns beforehand if they do not.',
     operands: [['<file>', 'File name, or - for standard input', 'not-empty']],
     flags: [
-      flag('--prefix <text>', "Prefix for the file's keys; replaces the prefix of an export"),
+      flag('--prefix <text>', "Folder for the file's keys; replaces the prefix of an export"),
+      allFlag,
       dryRunFlag,
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
-      flag(
-        '--prune-neighbors',
-        'With --prune and a prefix such as shop, also prune folders such as shop-old/',
-      ),
+      flag('--force', 'Prune even if that deletes more than half of the keys, and more than five'),
       flag(
         '--typed [boolean]',
         'Store every value as JSON, or with =false as plain text without its type (default: quote only the strings that look like JSON)',

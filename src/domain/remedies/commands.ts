@@ -60,6 +60,10 @@ export const commandRemedies = {
     commands: () => ['--force'],
     text: ([force]) => `Nothing was written; if you mean to delete, add ${force}`,
   }),
+  'force-prune': destructive({
+    commands: () => ['--force'],
+    text: ([force]) => `check the prefix and the file, or add ${force} to prune anyway`,
+  }),
   'force-undo': destructive({
     commands: () => ['--force'],
     text: ([force]) => `add ${force} to overwrite the later changes`,

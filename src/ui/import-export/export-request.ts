@@ -1,3 +1,4 @@
+import { prefixEnd } from '../../base/encoding/byte-string.js'
 import {
   type ConfigFormat,
   type ExportFormat,
@@ -5,10 +6,11 @@ import {
   fitsImport,
   isConfigFormat,
   isExported,
-  neighborWarning,
   type StoredEntry,
+  type TransferStore,
   writeConfigFile,
 } from '../../transfer/index.js'
+import { folderOfBytes, namesOneKey } from '../../transfer/keys/prefix-rule.js'
 import { type Bytes, textOf } from '../base/bytes.js'
 import type { Server } from '../base/server.js'
 import { transferStoreOf } from './json-store.js'
@@ -40,32 +42,40 @@ export interface Exported {
 
 /** @throws if there are no keys, or the format cannot represent some of them */
 export async function exportPrefix(server: Server, request: ExportRequest): Promise<Exported> {
-  const { prefix, format, signal } = request
+  const { prefix: given, format, signal } = request
+  const store = transferStoreOf(server, signal)
+  const isKey = !isConfigFormat(format) && (await isOneKey(store, given))
+  const prefix = isKey ? given : folderOfBytes(given)
+  const pages = isKey ? [await store.read([{ key: prefix }])] : store.readPrefix(prefix)
   const entries: StoredEntry[] = []
   let revision = 0
-  for await (const page of transferStoreOf(server, signal).readPrefix(prefix)) {
+  for await (const page of pages) {
     entries.push(...page.entries.filter(({ key }) => isExported(key, prefix)))
     revision = page.revision
     request.onProgress(entries.length)
   }
   const count = entries.length
   if (count === 0) throw new Error('no keys match this prefix')
-  const neighbors = neighborWarning(prefix, entries)
-  const warnings = neighbors === undefined ? [] : [neighbors]
   const name = `${fileNameOf(prefix)}.${fileFormats[format].extension}`
   // With a text type, a browser may append ".txt" to the name.
   const fileOf = (parts: string[]) => new File(parts, name, { type: 'application/octet-stream' })
   if (isConfigFormat(format)) {
     const written = await writeConfigFile(entries, { format, prefix, isTyped: true })
-    return { file: fileOf([written.text]), count, warnings: warnings.concat(written.warnings) }
+    return { file: fileOf([written.text]), count, warnings: written.warnings }
   }
   const writer = new ExportWriter(format)
   const start = writer.start(prefix, revision)
   const file = fileOf([start, ...entries.map((entry) => writer.entry(entry)), writer.end()])
-  if (!fitsImport(format, count, file.size)) {
-    warnings.push('the file is too large to import; export smaller folders')
-  }
+  const fits = fitsImport(format, count, file.size)
+  const warnings = fits ? [] : ['the file is too large to import; export smaller folders']
   return { file, count, warnings }
+}
+
+function isOneKey(store: TransferStore, text: Bytes): Promise<boolean> {
+  return namesOneKey(text, ['latest'], async ({ name: key, isKey }) => {
+    const { entries } = await store.read([{ key, rangeEnd: isKey ? '' : (prefixEnd(key) ?? '') }])
+    return entries.length > 0
+  })
 }
 
 function fileNameOf(prefix: Bytes): string {

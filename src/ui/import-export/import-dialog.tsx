@@ -18,6 +18,7 @@ interface Fields {
   /** Undefined while the field shows the open folder. */
   readonly prefix: string | undefined
   readonly prune: boolean
+  readonly force: boolean
 }
 
 export interface ImportDialogProps {
@@ -32,6 +33,7 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
     document: '',
     prefix: undefined,
     prune: false,
+    force: false,
   })
   const { file, format, document, prefix, prune } = fields
   const request = useMemo(
@@ -43,6 +45,7 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
         prefix: prefixOf(folder, prefix) || undefined,
         isPrefixChosen: prefix !== undefined,
         prune,
+        force: fields.force,
       },
     [fields],
   )
@@ -127,8 +130,15 @@ function ImportFields({ folder, fields, isDisabled, onChange }: ImportFieldsProp
       <CheckField
         label="Prune: delete keys in the folder that the file lacks"
         checked={fields.prune}
-        onChange={(prune) => onChange({ ...fields, prune })}
+        onChange={(prune) => onChange({ ...fields, prune, force: false })}
       />
+      {fields.prune && (
+        <CheckField
+          label="Force: even if that deletes most of the keys"
+          checked={fields.force}
+          onChange={(force) => onChange({ ...fields, force })}
+        />
+      )}
     </fieldset>
   )
 }

@@ -30,6 +30,7 @@ export interface ImportRequest {
   /** False if the prefix is only the folder that happened to be open. */
   readonly isPrefixChosen: boolean
   readonly prune: boolean
+  readonly force: boolean
 }
 
 export interface Preview extends ImportPlan, Pick<ApplyOptions, 'atomicLimits' | 'pruned'> {
@@ -46,12 +47,13 @@ const hints = {
   format: 'choose the format under Format',
   document: 'enter its number under YAML document, counted from 1',
   prune: 'select Prune',
+  force: 'check the folder and the file, or select Force',
 }
 
 /** Compares a file with the store, without writing. */
 export async function previewImport(
   server: Server,
-  { file, format, document, prefix, isPrefixChosen, prune }: ImportRequest,
+  { file, format, document, prefix, isPrefixChosen, prune, force }: ImportRequest,
   signal: AbortSignal,
 ): Promise<Preview> {
   if (document !== undefined && !(Number.isSafeInteger(document) && document > 0)) {
@@ -65,15 +67,13 @@ export async function previewImport(
       throw new Error('the file has changed or cannot be read; choose it again')
     })
   const options = { name: file.name, format, document, prefix }
-  const parsed = await readImportFile(new Uint8Array(content), options).catch((error: Error) => {
-    if (!(error instanceof ImportError) || error.option === undefined) throw error
-    throw new Error(`${error.message}; ${hints[error.option]}`)
-  })
+  const parsed = await readImportFile(new Uint8Array(content), options).catch(withHint)
   const store = transferStoreOf(server, signal)
   const scope = prune ? pruningPrefix(parsed) : undefined
   const { entries, revision } = await readCurrent(store, parsed, { prefix: scope, limits })
-  const hasTopic = await readTopics(store, parsed.entries)
-  const plan = planImport(parsed, entries, { hasTopic, prune })
+  const plan = await readTopics(store, parsed.entries)
+    .then((hasTopic) => planImport(parsed, entries, { hasTopic, prune, force }))
+    .catch(withHint)
   const warnings = await importWarnings(plan.changes, {
     prefix: parsed.prefix,
     limits,
@@ -87,10 +87,15 @@ export async function previewImport(
     prefix: parsed.prefix,
     warnings: parsed.warnings.concat(
       isPrefixChosen ? [] : moveWarnings(parsed),
-      plan.warning ?? [],
+      plan.forced ?? [],
       warnings,
     ),
   }
+}
+
+function withHint(error: Error): never {
+  if (!(error instanceof ImportError) || error.option === undefined) throw error
+  throw new Error(`${error.message}; ${hints[error.option]}`)
 }
 
 /** Warns if the open folder replaces an export's prefix, which the user did not ask for. */

@@ -4,6 +4,7 @@ import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import {
   concernsImport,
   defaultTransactionLimits,
@@ -38,7 +39,7 @@ import { keyField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import { reasonOf } from '../../parsing/request-flags.js'
+import { reasonOf, rejectWidePrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
@@ -51,6 +52,7 @@ const formats = Object.keys(formatNames).join('|')
 const hints = {
   format: `; choose the format with --format ${formats}`,
   document: '; choose one with --document <number>, counted from 1',
+  force: `; ${advise('force-prune')}`,
 }
 
 const driftExitCode = 3
@@ -100,9 +102,9 @@ class ImportRun {
     if (this.#flags['exit-code'] && !this.#flags['dry-run']) {
       throw configurationError('--exit-code needs --dry-run')
     }
-    if (this.#flags['prune-neighbors'] && !this.#flags.prune) {
-      throw configurationError('--prune-neighbors needs --prune')
-    }
+    const { prefix, prune, force } = this.#flags
+    if (force && !prune) throw configurationError('--force needs --prune')
+    if (prefix !== undefined) rejectWidePrefixes(command, [prefix], prune ? 'delete' : 'read')
     // An unset shell variable must not turn validation off.
     if (this.#flags.schema === '') throw configurationError('--schema must not be empty')
   }
@@ -130,9 +132,8 @@ class ImportRun {
       prefix: prefix && fromText(prefix),
     } as const
     const file = await readImportFile(bytes, options)
-    // An unset shell variable must not select every key.
-    if (this.#flags.prune && (file.prefix === undefined || prefix === '')) {
-      throw configurationError('--prune needs a non-empty --prefix, or an export without --prefix')
+    if (this.#flags.prune && file.prefix === undefined) {
+      throw configurationError('--prune needs --prefix, or an export')
     }
     for (const warning of file.warnings) this.#warn(warning)
     return file
@@ -155,7 +156,8 @@ class ImportRun {
     store: RemoteStore,
   ): Promise<number> {
     const limits = this.#limits
-    const { prune, 'prune-neighbors': pruneNeighbors } = this.#flags
+    const { prune } = this.#flags
+    const force = this.#flags.force || this.#flags['dry-run']
     // Pruning and validation depend on the whole prefix.
     const prefix = prune ? pruningPrefix(file) : schema && (file.prefix ?? '')
     const transfer = transferStoreOf(store)
@@ -165,8 +167,8 @@ class ImportRun {
       onProgress: (count) => this.progress.show(`comparing: ${counted(count, 'key')}`),
     })
     const hasTopic = await readTopics(transfer, file.entries)
-    const plan = planImport(file, current, { hasTopic, prune, pruneNeighbors, limits })
-    if (plan.warning) this.#warn(`${plan.warning}; add --prune-neighbors to delete them`)
+    const plan = planImport(file, current, { hasTopic, prune, force, limits })
+    if (plan.forced && !this.#flags.force) this.#warn(`warning: ${plan.forced}${hints.force}`)
     if (plan.skipped.length > 0) this.#warn(`skipped ${countClientKeys(plan.skipped, counted)}`)
     const kept = schema ? keptEntries(current, plan) : []
     if (schema) this.#validate(schema, file.prefix ?? '', [...kept, ...importedEntries(file, plan)])

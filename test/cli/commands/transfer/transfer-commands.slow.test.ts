@@ -15,6 +15,7 @@ import {
 } from '../../../../src/transfer/index.js'
 import { KeysService } from '../../../../src/wire/generated/services.js'
 import { KeyChange, PutRequest, RequestOp } from '../../../../src/wire/index.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 
@@ -113,8 +114,10 @@ test('changes nothing if the file is bad, empty or too large for the server', as
     ['--prefix a/ --prune', '', 'the file is empty'],
     ['--prefix a/ --prune', '{}', 'pruning would delete everything under "a/"'],
     ['--prefix a/ --prune', partial, 'only part of its range'],
-    ['--prune', 'A=1', '--prune needs a non-empty --prefix'],
-    ['--prune --prefix=', 'A=1', '--prefix'],
+    ['--prune', 'A=1', '--prune needs --prefix'],
+    ['--prefix=', 'A=1', 'add --all'],
+    ['--prune --prefix /', 'A=1', 'add --all'],
+    ['--prefix a/ --force', 'A=1', '--force needs --prune'],
     ['--max-request-bytes 2000', large, 'line 2: "B" needs a request of'],
     ['--max-txn-ops 1', large, "set --max-request-bytes to the server's limit"],
   ] as const) {
@@ -417,16 +420,18 @@ test('an error locates a rejected line without quoting it', async () => {
   }
 })
 
-test('a prefix without its slash prunes neighboring folders only on request', async () => {
+test('a prune of most keys is previewed, but applied only with --force', async () => {
   const { run, put, values } = await start()
-  for (const key of ['shopold', 'shopdb/old', 'shop-secrets/key', 'shopping/a/b'])
-    await put(key, '')
-  const prune = (more = '') => run(`import - --prefix shop --prune${more}`, '{"db":{"port":1}}')
-  expect((await prune()).err).toContain('"shop-secrets/", "shopping/"; add --prune-neighbors')
-  expect(Object.keys(await values())).toEqual(['shop-secrets/key', 'shopdb/port', 'shopping/a/b'])
-  expect((await prune(' --dry-run --exit-code')).code).toBe(0)
-  await prune(' --prune-neighbors')
-  expect(await values()).toEqual({ 'shopdb/port': '1' })
+  const keys = [...'abc'].flatMap((name) => [`shop/production/${name}`, `shop/staging/${name}`])
+  for (const key of keys) await put(key, '')
+  const prune = (more = '') => run(`import - --prefix shop/ --prune${more}`, 'port=1')
+  const problem = expect.stringContaining('would delete 6 of the 6 keys under "shop/"')
+  expect(await prune(' --dry-run --exit-code')).toMatchObject({ code: 3, err: problem })
+  const { code, err } = await prune()
+  expect([code, err, Object.keys(await values())]).toEqual([1, problem, keys.toSorted()])
+  const [force] = remedyIn(err, 'force-prune').flag('--force')
+  expect(await prune(` ${force}`)).toMatchObject({ code: 0, err: '' })
+  expect(await values()).toEqual({ 'shop/port': '1' })
 })
 
 test('export and rollback warn if they include a neighboring folder', async () => {
