@@ -44,7 +44,12 @@ export function firstKeysOf(store: TransferStore): FirstKeys {
 export type Atomicity =
   /** `atomicLimits` is set if the plan needs a `Keys.Import` request. */
   | { readonly isAtomic: true; readonly atomicLimits?: TransactionLimits }
-  | { readonly isAtomic: false; readonly exceeded: TransactionLimits | undefined }
+  | {
+      readonly isAtomic: false
+      readonly exceeded: TransactionLimits | undefined
+      /** Stored keys change or are deleted, so services would see a mix of old and new values. */
+      readonly needsConsent: boolean
+    }
 
 /** Finds out whether one revision holds a plan, together with a guard for `prefix`. */
 export async function readAtomicity(
@@ -56,5 +61,5 @@ export async function readAtomicity(
   const limits = await store.readAtomicLimits()
   return limits && fitsOneRevision(changes, prefix, limits)
     ? { isAtomic: true, atomicLimits: limits }
-    : { isAtomic: false, exceeded: limits }
+    : { isAtomic: false, exceeded: limits, needsConsent: changes.some(({ before }) => before) }
 }

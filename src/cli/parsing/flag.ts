@@ -27,6 +27,8 @@ export function flag<const Syntax extends string>(
   description: string,
 ): FlagOf<Syntax> {
   const option = new Option(syntax, description)
+  // Commander would read `--no-atomic` as the opposite of another flag.
+  option.negate = false
   return Object.assign(option, { absent: option.isBoolean() ? false : undefined }) as FlagOf<Syntax>
 }
 
