@@ -129,13 +129,13 @@ export function buildEnvironment(
     environment.set(name, text)
   }
   if (problems.length > 0) throw new VariableError(problems)
-  const { altered = [] } = options
-  rejectAlteredVariables(altered.filter((name) => environment.get(name) === inherited[name]))
   // An overridden key's spelling gets the value that overrides it.
   for (const [key] of layers.flatMap(({ entries }) => entries)) {
     const variable = keepsSpelling(key, names) && stored.get(settingId(key, names))
     if (variable && !stored.has(key)) environment.set(key, variable.text)
   }
+  const { altered = [] } = options
+  rejectAlteredVariables(altered.filter((name) => environment.get(name) === inherited[name]))
   onSkipped(skipped)
   let bytes = 0
   for (const [name, text] of environment) bytes += sizeOf(name, text) + pointerBytes

@@ -321,3 +321,9 @@ test.each([
   for (const value of ['2', '2', '1']) await change(value)
   expect(events).toEqual(expected)
 })
+
+test('an altered variable is rejected unless a key replaces it', () => {
+  const options = { inherited: { http_proxy: 'M\ufffdller' }, altered: ['http_proxy'] }
+  expect(() => environmentOf([{ a: '1' }], options)).toThrow('not valid UTF-8: "http_proxy"')
+  expect(environmentOf([{ http_proxy: 'a' }, { HTTP_PROXY: 'b' }], options).http_proxy).toBe('b')
+})
