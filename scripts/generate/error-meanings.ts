@@ -48,7 +48,10 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'invalid-reason': 'The reason for a write is longer than 1 KiB or is not valid UTF-8.',
   'invalid-topic': 'The topic name or one of its settings is missing or invalid.',
   'invariant-violated': 'An internal consistency check failed, which indicates a bug in metastore.',
-  'key-not-found': 'A put with `ignoreValue` or `ignoreLease` refers to a key that does not exist.',
+  'force-required':
+    'A move would overwrite keys, or a copy would prune most of its destination. Nothing was changed.',
+  'key-not-found':
+    'A put with `ignoreValue` or `ignoreLease`, or a comparison, copy or move, refers to keys that do not exist.',
   'key-not-provided': 'The request has an empty key.',
   'leader-changed': 'The leader changed while the request was waiting.',
   'leader-failed':

@@ -26,6 +26,15 @@ import { Leadership, Lock } from './coordination/lock.js'
 import { Registration } from './coordination/registration.js'
 import { WaitWarnings } from './coordination/wait-warnings.js'
 import {
+  type CompareOptions,
+  type CompareResult,
+  type CopyOptions,
+  type CopyResult,
+  compare,
+  copy,
+  type MoveOptions,
+} from './copy.js'
+import {
   type DiffOptions,
   type DiffResult,
   diff,
@@ -288,8 +297,23 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   }
 
   /** Returns the keys under a prefix that were added, changed or deleted since an earlier point. */
-  diff(prefix: string, options: DiffOptions): Promise<DiffResult<Value>> {
-    return this.#context.run(() => diff(this.#context, prefix, options))
+  diff(prefix: string, options: DiffOptions): Promise<DiffResult<Value>>
+  /** Compares the decoded values under two prefixes. A prefix without keys is `key-not-found`. */
+  diff(first: string, second: string, options?: CompareOptions): Promise<CompareResult<Value>>
+  diff(prefix: string, other: string | DiffOptions, options: CompareOptions = {}): Promise<object> {
+    return typeof other === 'string'
+      ? this.#context.run(() => compare(this.#context, [prefix, other], options))
+      : this.#context.run(() => diff(this.#context, prefix, other))
+  }
+
+  /** Copies a prefix or a key in one revision, byte for byte. Skips keys that are leased. */
+  copy(source: string, destination: string, options: CopyOptions = {}): Promise<CopyResult> {
+    return this.#context.run(() => copy(this.#context, 'copy', [source, destination], options))
+  }
+
+  /** Like {@link copy}, and deletes the source's keys. Overwrites only with `force`. */
+  move(source: string, destination: string, options: MoveOptions = {}): Promise<CopyResult> {
+    return this.#context.run(() => copy(this.#context, 'move', [source, destination], options))
   }
 
   /**

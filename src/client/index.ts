@@ -24,6 +24,7 @@ export type { ClientCallOptions, Entry } from './context.js'
 export type { CampaignOptions, CampaignWork } from './coordination/campaign.js'
 export type { Leadership, Lock } from './coordination/lock.js'
 export type { Registration } from './coordination/registration.js'
+export type { CompareOptions, CompareResult, CopyOptions, CopyResult, MoveOptions } from './copy.js'
 export type {
   DiffOptions,
   DiffResult,

@@ -60,7 +60,7 @@ const mayImport: Record<string, readonly string[]> = {
     'wire',
   ],
   'client/concurrency': ['wire'],
-  client: ['transfer/keys', 'client/concurrency', 'net/rpc', 'net/tls', 'wire'],
+  client: ['transfer', 'transfer/keys', 'client/concurrency', 'net/rpc', 'net/tls', 'wire'],
   'store/engine': [],
   'store/mvcc': ['store/engine', 'wire'],
   'store/watch': ['store/mvcc', 'wire'],

@@ -193,6 +193,7 @@ export const errorCatalogue = {
   'internal-error': row('Internal', 'internal error in the server or a proxy'),
   'server-failed': row('Unknown', 'unrecognized server error'),
   'revision-mismatch': row('FailedPrecondition', 'key was modified concurrently'),
+  'force-required': row('FailedPrecondition', 'the change would overwrite or delete other keys'),
   'value-unreadable': row('DataLoss', 'value cannot be decoded'),
 } as const satisfies Record<string, CatalogueRow>
 

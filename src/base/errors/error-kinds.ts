@@ -137,6 +137,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'client-closed': 'final',
   'server-failed': 'final',
   'revision-mismatch': 'final',
+  'force-required': 'final',
   'value-unreadable': 'final',
 }
 
