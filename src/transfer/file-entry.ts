@@ -11,6 +11,8 @@ export interface FileEntry {
    * types its `text`. By default, the bytes.
    */
   readonly comparedBy?: 'value' | 'text' | undefined
+  /** The top-level name that the key starts with, if that name has a `/` in it. */
+  readonly splitName?: ByteString | undefined
   /** Set if the key was attached to a lease when it was exported. */
   readonly isLeased?: boolean
 }

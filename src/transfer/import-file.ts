@@ -4,6 +4,7 @@ import { Allowance, type FileEntry, ImportError, importLimits } from './file-ent
 import { formatOfName, readDetected } from './format-detection.js'
 import { type ImportFormat, readAs, sourceOf } from './import-formats.js'
 import { folderOfBytes } from './keys/prefix-rule.js'
+import { withWholeNames } from './split-names.js'
 import { type ByteString, isTransferred } from './stored-entry.js'
 import { quoteKey } from './utf8.js'
 
@@ -47,13 +48,19 @@ export async function readImportFile(
   options: ImportOptions = {},
 ): Promise<ImportFile> {
   const { name = '', format, document, prefix, typed } = options
-  const source = sourceOf(bytes, format ?? formatOfName(name), document, typed)
+  const known = format ?? formatOfName(name)
+  const source = sourceOf(bytes, known, document, typed)
   const reading = await (format ? readAs(format, source) : readDetected(name, source))
+  const splits: string[] = []
+  const rule = { isTyped: typed === true, isProperties: known === 'properties' }
+  // Without a prefix, the names are whole keys.
+  const entries =
+    prefix && typed !== false ? withWholeNames(reading.entries, rule, splits) : reading.entries
   const file =
     'isPartial' in reading
       ? placeDump(reading, prefix)
-      : place(reading.entries, '', prefix && folderOfBytes(prefix))
-  return { ...file, warnings: [...(reading.warnings ?? []), ...file.warnings] }
+      : place(entries, '', prefix && folderOfBytes(prefix))
+  return { ...file, warnings: [...(reading.warnings ?? []), ...splits, ...file.warnings] }
 }
 
 function placeDump(dump: Dump, given: ByteString | undefined): ImportFile {

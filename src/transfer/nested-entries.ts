@@ -46,19 +46,25 @@ class Flattener {
     this.#quotesAll = typed === true
   }
 
-  *entries({ fields }: Mapping, path: ByteString, depth: number): Generator<FileEntry> {
+  *entries(
+    { fields }: Mapping,
+    path: ByteString,
+    depth: number,
+    top?: ByteString,
+  ): Generator<FileEntry> {
     for (const [name, field] of fields) {
       const { value, line } = field
       this.#nodes.use(1, line)
       checkDepth(depth, line)
       const key = path + encodeText(name, field)
+      const splitName = depth === 1 && name.includes('/') ? key : top
       if (value.kind === 'mapping' && isFolder(value, this.#typed)) {
-        yield* this.entries(value, `${key}/`, depth + 1)
+        yield* this.entries(value, `${key}/`, depth + 1, splitName)
       } else {
         const stored = this.#value(value, depth + 1, line)
         if (this.#ambiguousLines.size > 0) this.#ambiguousKey ??= key
         const comparedBy = this.#typed && !this.#quotesAll ? 'value' : undefined
-        yield { key, value: stored, line, comparedBy }
+        yield { key, value: stored, line, comparedBy, splitName }
       }
     }
   }

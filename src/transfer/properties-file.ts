@@ -29,7 +29,8 @@ export function parseProperties(text: string): Properties {
     const joined = logicalLine(source, (at) => positionAt(text, offset + at))
     const pair = parseLines(joined, true)[0] as Pair
     hasSeparators &&= /[=:]/.test(pair.separator(joined) ?? '')
-    const entry = { key: encodeText(pair.key, line), value: encodeText(pair.value, line), line }
+    const [key, value] = [encodeText(pair.key, line), encodeText(pair.value, line)]
+    const entry = { key, value, line, splitName: key.includes('/') ? key : undefined }
     const first = values.add(entry)
     if (first !== undefined && first.line < documentLine) {
       const problem = `${nameOf(entry)} is set again after the Spring document separator at line ${documentLine}; split the file there`

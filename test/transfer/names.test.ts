@@ -21,3 +21,25 @@ test.each(['A=x\nA=${A}:y', 'A=${A}:y\nA=${A}:y', 'A=x\nB=$A\nA=y'])(
     await expect(read('a.env', content)).rejects.toThrow('line 2 refers to its earlier value')
   },
 )
+
+test.each([
+  ['a.json', '{"text/csv": "gzip"}', 'move it into an object'],
+  ['a.yaml', 'text/csv: {level: {of: gzip}}', 'move it into an object'],
+  ['a.properties', 'text/csv=gzip', 'put it in brackets'],
+])('a top-level name with a slash in %s is not split unasked', async (name, content, remedy) => {
+  await expect(read(name, content)).rejects.toThrow(new RegExp(`"text/csv".*${remedy}`))
+  expect((await read(name, content, { typed: true })).warnings).toEqual([
+    expect.stringContaining('"text/csv"'),
+  ])
+  for (const options of [{ typed: false }, { prefix: undefined }]) {
+    expect((await read(name, content, options)).warnings).toEqual([])
+  }
+})
+
+test.each([
+  ['a.json', '{"types": {"text/csv": "gzip"}}', { 'p/types': '{"text/csv":"gzip"}' }, 0],
+  ['a.properties', 'types[text/csv]=gzip', { 'p/types[text/csv]': 'gzip' }, 1],
+  ['a.env', 'db/host=a', { 'p/db/host': 'a' }, 0],
+])('%s can hold %j', async (name, content, values, warnings) => {
+  expect(await read(name, content)).toMatchObject({ values, warnings: { length: warnings } })
+})
