@@ -1,5 +1,6 @@
 import type { PointInTime } from '../../base/time/point-in-time.js'
 import { isRecordKey } from '../../domain/keys/client-keys.js'
+import { folderOfBytes, namesOneKey } from '../../transfer/keys/prefix-rule.js'
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import type { Header, KeyValue } from '../base/messages.js'
@@ -26,8 +27,6 @@ export interface Rollback {
 export interface RollbackPreview extends Rollback {
   /** From the current state to the earlier one. */
   readonly changes: readonly KeyDiff[]
-  /** Whether the prefix is itself a key, and other keys would change. */
-  readonly isAmbiguous: boolean
   /** Whether keys would be deleted because none existed at the target. */
   readonly deletesAll: boolean
   /** Keys that differ, but belong to a client. */
@@ -42,11 +41,18 @@ interface DiffResponse {
 
 export async function previewRollback(
   server: Server,
-  scope: Scope,
+  named: Scope,
   point: PointInTime,
   signal: AbortSignal,
 ): Promise<RollbackPreview> {
   const target = await resolve(server, point, signal)
+  const hasKeys = async (probe: Scope, revision: string) => {
+    const request = { ...rangeOf(probe), revision, count_only: true }
+    const { count = 0 } = await server.call<{ count?: string }>('kv/range', request, signal)
+    return Number(count) > 0
+  }
+  const isKey = named.isKey || (await namesOneKey(named.name, ['0', target], hasKeys))
+  const scope = { name: isKey ? named.name : folderOfBytes(named.name), isKey }
   const request = { ...rangeOf(scope), from_revision: target, limit: 1000 }
   const changes: KeyDiff[] = []
   const skipped: Bytes[] = []
@@ -70,8 +76,9 @@ export async function previewRollback(
       throw new Error(`the diff exceeds ${limits}; choose a smaller folder`)
     }
     if (!next_after) {
-      const risks = await findRisks(server, scope, target, changes, signal)
-      return { scope, target, seenRevision: to_revision, changes, skipped, ...risks }
+      const onlyDeletes = changes.length > 0 && changes.every(({ after }) => after === undefined)
+      const deletesAll = onlyDeletes && !(await hasKeys(scope, target))
+      return { scope, target, seenRevision: to_revision, changes, skipped, deletesAll }
     }
     cursor = { after: next_after, to_revision }
   }
@@ -79,28 +86,6 @@ export async function previewRollback(
 
 function rangeOf({ name, isKey }: Scope): object {
   return isKey ? { key: toBase64(name) } : prefixRange(name)
-}
-
-async function findRisks(
-  server: Server,
-  scope: Scope,
-  target: string,
-  changes: readonly KeyDiff[],
-  signal: AbortSignal,
-): Promise<Pick<RollbackPreview, 'isAmbiguous' | 'deletesAll'>> {
-  const { name } = scope
-  const hasKeys = async (range: object) => {
-    const request = { ...range, count_only: true }
-    const { count = 0 } = await server.call<{ count?: string }>('kv/range', request, signal)
-    return Number(count) > 0
-  }
-  const others = changes.filter(({ key }) => key !== name).length
-  const onlyDeletes = changes.length > 0 && changes.every(({ after }) => after === undefined)
-  const isItselfKey = async () => others < changes.length || hasKeys({ key: toBase64(name) })
-  return {
-    isAmbiguous: name !== '' && others > 0 && (await isItselfKey()),
-    deletesAll: onlyDeletes && !(await hasKeys({ ...rangeOf(scope), revision: target })),
-  }
 }
 
 async function resolve(server: Server, point: PointInTime, signal: AbortSignal): Promise<string> {

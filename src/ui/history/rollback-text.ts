@@ -1,4 +1,3 @@
-import { neighborWarning } from '../../transfer/index.js'
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import type { KeyDiff } from '../diff/diff-view.js'
@@ -17,19 +16,11 @@ export function describeCounts(changes: readonly KeyDiff[]): string {
   return `${formatCount(added)} to add · ${formatCount(changed)} to change · ${formatCount(deleted)} to delete`
 }
 
-export function describeRisks(preview: RollbackPreview): string[] {
-  const { scope, changes, isAmbiguous, deletesAll } = preview
-  const neighbors = neighborWarning(scope.name, changes)
+export function describeRisks({ scope, deletesAll }: RollbackPreview): string[] {
   const deletion = scope.isKey
     ? 'the key did not exist then, so this rollback deletes it'
     : 'there were no keys here then, so this rollback deletes the whole folder'
-  return [
-    isAmbiguous &&
-      `Warning: ${shown(scope.name)} is a key, but other keys that start with it would change. ` +
-        'Select "Single key" to leave them alone.',
-    neighbors !== undefined && `Warning: ${neighbors}.`,
-    deletesAll && `Warning: ${deletion}. The time may be before the first write.`,
-  ].filter((text) => text !== false)
+  return deletesAll ? [`Warning: ${deletion}. The time may be before the first write.`] : []
 }
 
 /** The label of the button that makes `changes`. */

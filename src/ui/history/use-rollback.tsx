@@ -31,7 +31,7 @@ export function useRollback(): RollbackOpener {
   return { dialog, open, openUndo }
 }
 
-/** The deepest folder that holds all `keys`, or else their common prefix. */
+/** The deepest folder that holds all `keys`, or else the key if they are all the same. */
 export function folderOf([first = '', ...others]: readonly Bytes[]): Bytes {
   let length = first.length
   for (const key of others) {
@@ -40,5 +40,8 @@ export function folderOf([first = '', ...others]: readonly Bytes[]): Bytes {
     length = same
   }
   const prefix = first.slice(0, length)
-  return prefix.slice(0, prefix.lastIndexOf('/') + 1) || prefix
+  return (
+    prefix.slice(0, prefix.lastIndexOf('/') + 1) ||
+    (others.every((key) => key === first) ? first : '')
+  )
 }
