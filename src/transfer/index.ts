@@ -40,7 +40,6 @@ export {
   prepareAtomicWrite,
   WriteConflict,
 } from './import-writing.js'
-export { neighborWarning } from './neighbors.js'
 export { type ByteString, isExported, isTransferred, type StoredEntry } from './stored-entry.js'
 export { readTopics } from './topic-reading.js'
 export type {

@@ -41,7 +41,7 @@ describe.each(ways)('closing a client (%s)', (way) => {
     const registration = await client.register('web/1', 'registered', long)
     await client.register('web/2', 'displaced', long)
     await other.put('web/2', 'foreign')
-    await client.config('settings/', v.object({}), { report: 'instances/' })
+    await client.config('settings/', v.object({}), { report: 'instances/', required: false })
     await expect.poll(() => values('instances/')).toHaveLength(1)
     await client.put('plain', 'leased', { lease: await client.lease(long) })
     await client.elect('held', 'elected', long)

@@ -114,7 +114,7 @@ test('with etcd: exit codes, and a restart of a service behind a shell', async (
   await client.put('web/node/options', '--inspect')
   await wrapped.prints('--allow-env NODE_OPTIONS')
   await client.deletePrefix('web/')
-  await wrapped.prints('no keys under "web/"')
+  await wrapped.prints('"web/": the prefix has no keys')
   await wrapped.serves('one')
   await client.put('web/db/host', 'two')
   await wrapped.serves('two')
@@ -124,7 +124,7 @@ test('with etcd: exit codes, and a restart of a service behind a shell', async (
   await expect(stopped.serves('two')).rejects.toThrow('fetch failed')
 })
 
-test('with no keys, a program starts from a cache that has some, and ignores a damaged one', async () => {
+test('with no keys, a program starts from a cache that has some, but not from a damaged one', async () => {
   await using folder = await temporaryFolder('run')
   await using etcd = await startEtcd({ dataDirectory: `${folder.path}/etcd` })
   await using client = connect(etcd.endpoint)
@@ -139,5 +139,5 @@ test('with no keys, a program starts from a cache that has some, and ignores a d
   await client.deletePrefix('web/')
   expect(await run()).toContain('[one]')
   writeFileSync(cache, '')
-  expect(await run()).toContain('[]')
+  expect(await run()).toMatch(/the prefix has no keys[^[]*$/)
 })

@@ -33,6 +33,8 @@ export async function runShop(client: Client, options: ShopOptions): Promise<voi
     (await fetch(`${url}/quote`, { method: 'HEAD', signal })).ok
 
   await using settings = await client.config([...keys.settings, keys.secrets], SettingsAndSecrets, {
+    // An environment may have no overrides.
+    required: [keys.settings[0], keys.secrets],
     report: keys.instances,
     rolling: { minReadyMs, ready },
     cacheFile: cacheDirectory && join(cacheDirectory, 'settings.cache'),

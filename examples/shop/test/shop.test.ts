@@ -70,7 +70,7 @@ test('reports a rejected secret', async () => {
 
 test('does not start without its secret', async () => {
   await client.deletePrefix(keys.secrets)
-  await expect(startShop()).rejects.toThrow('signingKey')
+  await expect(startShop()).rejects.toThrow(keys.secrets)
 })
 
 test('a leader that shuts down deregisters, and hands the job over', async () => {

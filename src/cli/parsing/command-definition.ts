@@ -127,5 +127,8 @@ export const clientFlags = [
 
 export const allFlag = flag('--all', 'Allow an empty prefix, which selects every key')
 export const requiredFlag = repeatable(
-  flag('--required <prefix>', 'Reject the keys while this prefix has none; repeatable'),
+  flag(
+    '--required <prefix>',
+    'A prefix that must have keys, so that the others may be empty; repeatable, or false for none (default: every prefix)',
+  ),
 )

@@ -8,7 +8,7 @@ import { requireReason } from '../../base/reason.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
 import { booleanValue } from '../../member/configuration/syntax/values.js'
-import { type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
+import { folderOf, type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
 import type { ParsedCommand } from './command-definition.js'
 
 /** A command that declares the named flag, with a value. */
@@ -93,14 +93,18 @@ function parseFlag<T>(
   }
 }
 
-/** Reads `--required`, which must name some of `prefixes`. */
+/** Returns those of `prefixes` that must have keys: all, unless `--required` names some or none. */
 export function requiredPrefixes(
   { required }: { readonly required: readonly string[] },
   prefixes: readonly string[],
 ): readonly string[] {
-  const stray = required.find((prefix) => !prefixes.includes(prefix))
-  if (stray === undefined) return required
-  throw configurationError(`--required: ${quote(stray)} is not one of the prefixes`)
+  if (required.length === 0) return prefixes
+  if (required.join() === 'false') return []
+  return required.map((name) => {
+    const prefix = prefixes.find((each) => folderOf(each) === folderOf(name))
+    if (prefix !== undefined) return prefix
+    throw configurationError(`--required: ${quote(name)} is not one of the prefixes`)
+  })
 }
 
 /** Reads a flag that is declared as `--name [boolean]`. */

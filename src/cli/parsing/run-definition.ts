@@ -1,4 +1,5 @@
 import {
+  allFlag,
   type CommandDefinition,
   clientFlags,
   expandFlag,
@@ -16,7 +17,10 @@ export const runDefinition = {
     "Keys override inherited variables. Uses no shell, forwards signals, and exits with the program's code.",
   operands: [['<program...>', 'Program and its arguments, after --', 'not-empty']],
   flags: [
-    repeatable(flag('--prefix <text>', 'Key prefix (required); if repeated, later ones win')),
+    repeatable(
+      flag('--prefix <text>', 'Folder of the keys (required); if repeated, later ones win'),
+    ),
+    allFlag,
     requiredFlag,
     withChoices(
       flag(

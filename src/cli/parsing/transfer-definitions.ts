@@ -25,9 +25,10 @@ export const transferCommands = [
       'Reads one revision. json and yaml list every key, with binary data as base64. The other ' +
       'formats are ordinary configuration files, whose names are the keys without the prefix. ' +
       'They can merge several prefixes, of which later ones win.',
-    operands: [['<prefix...>', 'Key prefix; "" selects all keys. With --format raw, one key']],
+    operands: [['<prefix...>', 'Folder, or with json, yaml and raw one key']],
     flags: [
       ignoredPrefixFlag,
+      allFlag,
       atFlag,
       flag('--from <url>', 'Read a continuous backup, in a directory or S3, instead of a cluster'),
       flag('--timeline <id>', 'With --from, the timeline to read, as snapshot list prints it'),

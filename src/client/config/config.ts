@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { emptyPrefixWarning } from '../../transfer/keys/index.js'
 import { folderOf } from '../../transfer/keys/prefix-rule.js'
 import type { ClientContext } from '../context.js'
 import { KeyError } from '../key-error.js'
@@ -31,10 +30,12 @@ export interface ConfigOptions<Value = any> extends LiveOptions {
    */
   readonly cacheFile?: string | undefined
   /**
-   * The prefixes that must have keys, or `true` for all. An empty one is rejected like a change that
-   * fails the schema.
+   * The prefixes that must have keys, or `false` for none. By default all of them must. An empty one
+   * is rejected like a change that fails the schema.
    */
   readonly required?: boolean | readonly string[] | undefined
+  /** Allows an empty prefix outside a namespace, which selects every key. */
+  readonly all?: boolean | undefined
   /**
    * Keeps a leased key under this prefix, from which `metastore instances` tells whether this
    * instance runs with the current settings or rejects them. It never holds a value. The prefix must
@@ -117,6 +118,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       options,
       'cacheFile',
       'required',
+      'all',
       'report',
       'rolling',
       'expand',
@@ -125,10 +127,10 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     )
     const { cacheFile, signal, onError } = options
     const { calls, clock, closing, processRef } = context.connection
-    const { warn } = host
     const turns = rollingOptionsOf(options.rolling, options.report)
     const prefixes = foldersOf(prefix)
-    const required = requiredOf(options.required ?? false, prefixes)
+    const required = requiredOf(options.required ?? true, prefixes)
+    for (const each of prefixes) context.keys.rejectWide(each, 'read', options.all)
     const config = new Config(context, prefixes, validatorOf(schema))
     config.#expands = options.expand ?? false
     if (onError !== undefined) config.on('error', onError)
@@ -145,8 +147,6 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     config.#rolling = rolling
     let removeFarewell: (() => void) | undefined
     let closedBy: unknown
-    const tooWide = emptyPrefixWarning(stored)
-    if (tooWide !== undefined) warn(tooWide)
     const opening = LivePrefixes.open({
       calls,
       clock,
@@ -172,7 +172,6 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
         rolling?.withdraw()
         report(config, explain(error))
       },
-      onWarning: warn,
       onError: (error) => report(config, explain(error)),
       onSync: (inSync) => notify(config, 'sync', inSync),
       onClose: (reason) => {

@@ -44,6 +44,8 @@ export interface LivePrefixesOptions {
   readonly exact?: boolean | undefined
   /** Those of the prefixes without whose keys a snapshot is rejected. */
   readonly required?: readonly Buffer[] | undefined
+  /** How the user spells that option, for messages. */
+  readonly requiredOption?: string
   /** Rejects the deletion of the last key, for a consumer that has no defaults to return to. */
   readonly keepsLastKeys?: boolean | undefined
   readonly cacheFile?: string | CacheStorage | undefined
@@ -68,8 +70,6 @@ export interface LivePrefixesOptions {
   onCurrent?(snapshot: PrefixSnapshot, live: LivePrefixes): void
   /** Called when the last accepted snapshot stays in use instead of a newer one. */
   onRejected(error: unknown, snapshot: PrefixSnapshot): void
-  /** Called after accepting a snapshot that empties a prefix. */
-  onWarning(message: string): void
   /** If present, the first load waits out an outage, and passes its errors here. */
   onWaiting?(error: unknown): void
   /** Receives cache failures and failed reloads, but not outages. */
@@ -322,18 +322,15 @@ export class LivePrefixes {
     const hasWorked = this.#lastGood !== undefined && hasSameContents(snapshot, this.#lastGood)
     if (hasWorked || !this.#options.awaitsVerdict) this.keep(snapshot)
     this.#options.onCurrent?.(snapshot, this)
-    for (const prefix of this.#options.exact ? [] : this.#emptied(snapshot, previous)) {
-      this.#options.onWarning(`no keys are left under ${this.#list([prefix])}`)
-    }
   }
 
   /** @throws if the snapshot must not be used */
   async #accept(snapshot: PrefixSnapshot, previous?: PrefixSnapshot): Promise<void> {
-    const { prefixes, required = [], keepsLastKeys } = this.#options
+    const { prefixes, required = [], requiredOption = 'required', keepsLastKeys } = this.#options
     const empty = emptyPrefixes(snapshot, prefixes)
     const absent = required.find((prefix) => empty.some((each) => each.equals(prefix)))
     if (absent !== undefined) {
-      const reason = 'the prefix is required, but has no keys'
+      const reason = `the prefix has no keys; if it may be empty, set ${requiredOption} to the other prefixes, or to false`
       throw new UnreadableValueError(this.#nameOf(absent), snapshot.revision, reason)
     }
     const isBlank = empty.length === prefixes.length

@@ -106,7 +106,9 @@ test.each([
   [{ 'a/db': `${'['.repeat(65)}${']'.repeat(65)}` }, Pool, 'a/db', 'limit of 64'],
 ])('a first load of %j names the key and hides the value', async (values, schema, key, text) => {
   const { client } = await setUp(values)
-  const error = await client.config(['a/', 'z/'], schema).catch((error) => error)
+  const error = await client
+    .config(['a/', 'z/'], schema, { required: false })
+    .catch((error) => error)
   expect(error).toMatchObject({ code: 'value-unreadable', key })
   expect(error.message).toContain(text)
   expect(inspect(error, { depth: 9 })).not.toContain('hunter2')
@@ -117,6 +119,8 @@ test('rejects bad arguments and an aborted signal', async () => {
   for (const args of [
     [[], Pool],
     [[1], Pool],
+    ['', Pool],
+    [['a/', ''], Pool],
     ['a/', {}],
     ['a/', Pool, { cacheFile: '' }],
   ]) {
@@ -142,7 +146,7 @@ test('validates a large configuration once for a whole burst', async () => {
 
 test('keeps the process alive only while it is open and has a listener', async () => {
   const { faulty, processRef } = await setUp({})
-  const config = await faulty.config('', v.unknown())
+  const config = await faulty.config('', v.unknown(), { required: false })
   const [ref, unref] = [vi.spyOn(processRef, 'ref'), vi.spyOn(processRef, 'unref')]
   config.on('change', () => {})
   expect([ref.mock.calls.length, unref.mock.calls.length]).toEqual([1, 0])

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import * as v from 'valibot'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { ProcessRef } from '../../../src/base/time/process-ref.js'
 import { connectStore, textClient } from '../../../src/client/index.js'
@@ -111,8 +111,7 @@ test('follows a migration, and then a deletion that it did not witness', async (
   expect([(await open()).value.host, errors]).toEqual(['default', []])
 })
 
-test('applies the deletion of a prefix, also after a compaction, with only a warning', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+test('applies the deletion of a prefix, also after a compaction, if it may be empty', async () => {
   const { first, open, errors } = await service(['a/', 'a/canary/'])
   await first.client.put('a/canary/host', 'canary')
   await (await open()).close()
@@ -122,10 +121,6 @@ test('applies the deletion of a prefix, also after a compaction, with only a war
   expect(config.value).toEqual(good)
   await first.client.deletePrefix('a/')
   await waitFor('the deletion', () => config.value.host === 'default')
-  expect(warn.mock.calls.map(([message]) => message)).toEqual([
-    'no keys are left under "a/canary/"',
-    'no keys are left under "a/"',
-  ])
   expect([config.error, errors]).toEqual([undefined, []])
 })
 
@@ -158,7 +153,9 @@ test('rejects a required prefix without keys', async () => {
   await waitFor('the rejection', () => config.error !== undefined)
   expect([config.value, config.error.key, (await open()).value]).toEqual([good, 'a/', good])
   const start = (required) => first.client.config('a/', Settings, { required })
-  await expect(start(true)).rejects.toMatchObject({ code: 'value-unreadable', key: 'a/' })
+  for (const required of [true, undefined]) {
+    await expect(start(required)).rejects.toMatchObject({ code: 'value-unreadable', key: 'a/' })
+  }
   for (const required of [['c/'], 'a/', [1]]) {
     await expect(start(required)).rejects.toThrow(TypeError)
   }

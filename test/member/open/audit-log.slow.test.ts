@@ -121,7 +121,9 @@ test('logs downloads from every source, whether permitted or denied', async () =
   await (await fetch(`${url}/maintenance/snapshot`, { method: 'POST', body: '{}', headers })).text()
   for await (const _ of server.store.snapshot());
   for await (const _ of server.store.snapshot()) break
-  expect(await runLine(['export', '', '--user', 'root:secret'], env)).toMatchObject({ code: 0 })
+  expect(await runLine(['export', '', '--all', '--user', 'root:secret'], env)).toMatchObject({
+    code: 0,
+  })
   for (const more of [
     {},
     { keys_only: true },

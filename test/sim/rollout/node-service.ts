@@ -29,7 +29,7 @@ export class NodeService {
 
   /** Resolves with the exit code. */
   run(connection: Connection): Promise<number> {
-    const { prefixes, under: report, minReadyMs } = this.settings
+    const { prefixes, required, under: report, minReadyMs } = this.settings
     const { probe } = this.host
     const rolling = { minReadyMs, ready: probe && ((_, signal) => probe(new Map(), signal)) }
     const onError = (error: Error) => this.node.warn(error.message)
@@ -38,12 +38,14 @@ export class NodeService {
         this.node.exit(code)
         resolve(code)
       }
-      this.node.config(connection, [...prefixes], { report, rolling, onError }).then((config) => {
-        if (this.isStopping) return
-        this.config = config as Config<Values>
-        this.use(this.config.value)
-        this.config.on('change', ({ value }) => this.change(value))
-      }, reject)
+      this.node
+        .config(connection, [...prefixes], { required, report, rolling, onError })
+        .then((config) => {
+          if (this.isStopping) return
+          this.config = config as Config<Values>
+          this.use(this.config.value)
+          this.config.on('change', ({ value }) => this.change(value))
+        }, reject)
     })
   }
 

@@ -5,7 +5,7 @@ import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { parseSkipped } from '../../../base/errors/skipped-revisions.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
 import { advise } from '../../../domain/remedies/advise.js'
-import { printedCommand } from '../../output/printed-command.js'
+import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 
 interface Wanted {
   /** A prefix or one key. Absent if only the compacted history could tell. */
@@ -35,7 +35,7 @@ function stepsFor({ name, isKey, point, endpoints }: Wanted): string {
     })
   }
   return advise('import-prefix-from-backup', {
-    exportCommand: read('--output', 'old.json'),
+    exportCommand: read(...scopeFlags(operand, false), '--output', 'old.json'),
     importCommand: printedCommand('import', ['old.json'], ['--prune', '--dry-run'], endpoints),
   })
 }

@@ -1,4 +1,3 @@
-import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import {
@@ -13,7 +12,6 @@ import { type Probe, type Readiness, readinessOf } from '../../../client/rollout
 import type { Objection } from '../../../client/rollout/report-tracker.js'
 import { type Identity, objectionOf } from '../../../client/rollout/reporter.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
-import { fromText, neighborWarning } from '../../../transfer/index.js'
 import {
   caseWarnings,
   describeProblems,
@@ -169,6 +167,7 @@ export class Instance {
         clock,
         prefixes: prefixes.map((prefix) => Buffer.from(prefix)),
         required: required.map((prefix) => Buffer.from(prefix)),
+        requiredOption: '--required',
         keepsLastKeys: true,
         datesChanges: needsVerdict,
         cacheFile: cache,
@@ -189,7 +188,6 @@ export class Instance {
           supervisor.withdraw()
           onError(error)
         },
-        onWarning: warn,
         onError,
       })
       signal.throwIfAborted()
@@ -268,10 +266,6 @@ function warnAbout(
   { names }: FlatOptions,
   warn: (message: string) => void,
 ): void {
-  const keys = entries.map(([name]) => ({ key: fromText(prefix + name) }))
-  const warning =
-    keys.length === 0 ? `no keys under ${quote(prefix)}` : neighborWarning(fromText(prefix), keys)
-  if (warning !== undefined) warn(warning)
   const renamed = caseWarnings(
     entries.map(([key]) => key),
     names,

@@ -6,10 +6,10 @@ import { cacheFileAt } from '../../../client/config/snapshot-cache.js'
 import type { Probe } from '../../../client/rollout/readiness.js'
 import { newIdentity } from '../../../client/rollout/reporter.js'
 import { maskOutput } from '../../../domain/keys/secrets.js'
-import { emptyPrefixWarning } from '../../../transfer/keys/index.js'
+import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { alteredVariables } from '../../altered-text.js'
 import { printProblem } from '../../output/printing.js'
-import { requiredPrefixes } from '../../parsing/request-flags.js'
+import { rejectWidePrefixes, requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../shared/client-flags.js'
@@ -39,6 +39,7 @@ export async function runProgram(
 ): Promise<number> {
   const { flags, operands } = command
   const { cacheFile, probe, ...settings } = readFlags(flags)
+  rejectWidePrefixes(command, settings.prefixes, 'read')
   const variables = {
     inherited: process.env,
     altered: alteredVariables(process.env),
@@ -51,8 +52,6 @@ export async function runProgram(
   process.stderr.on('error', () => {})
   const report = (message: string) => printProblem(process.stderr, message)
   const warn = (message: string) => report(`warning: ${message}`)
-  const tooWide = emptyPrefixWarning(settings.prefixes)
-  if (tooWide !== undefined) warn(tooWide)
   if (settings.onChange === 'rolling' && probe === undefined) warn(unprobedWarning)
   const checkSchema =
     flags.schema === undefined ? undefined : await readSchemaCheck(flags.schema, warn)
@@ -72,7 +71,7 @@ export async function runProgram(
 }
 
 function readFlags(flags: Flags) {
-  const prefixes = flags.prefix
+  const prefixes = flags.prefix.map(folderOf)
   if (prefixes.length === 0)
     throw configurationError('run: missing --prefix, such as --prefix web/')
   const required = requiredPrefixes(flags, prefixes)

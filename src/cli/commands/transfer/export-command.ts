@@ -1,5 +1,6 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { isOneKey } from '../../../client/index.js'
 import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
 import {
   type ConfigFormat,
@@ -10,19 +11,20 @@ import {
   isConfigFormat,
   isExported,
   isTransferred,
-  neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
+import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import { isGiven } from '../../parsing/flag.js'
+import { rejectWidePrefixes, requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { readPrefix } from '../shared/stored-entries.js'
 import { ExportContent } from './export-content.js'
 import { exportToFile } from './export-file.js'
 import { checkHeld, configFileText, exportFormatOf, forTerminal } from './export-format.js'
-import { type ExportSource, readKeys, withExportSource } from './export-source.js'
+import { type ExportSource, readKey, readKeys, withExportSource } from './export-source.js'
 import { OutputFile } from './output-file.js'
 
 const fileFlags = ['output', 'watch', 'check', 'reload', 'dry-run'] as const
@@ -34,6 +36,7 @@ export async function runExport(
 ): Promise<number> {
   const { flags } = command
   const path = flags.output
+  if (flags.format !== 'raw') rejectWidePrefixes(command, command.operands, 'read')
   for (const name of fileFlags.filter((each) => isGiven(flags[each]))) {
     if (path === undefined) throw configurationError(`--${name} requires --output`)
     if (!String(flags[name]).trim()) throw configurationError(`--${name}: must not be empty`)
@@ -52,7 +55,8 @@ export async function runExport(
   }
   const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
   if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)
-  const isWhole = flags.format === 'raw' || command.operands.length > 1 || isGiven(flags.required)
+  const needsKeys = isGiven(flags.required) && requiredPrefixes(flags, command.operands).length > 0
+  const isWhole = flags.format === 'raw' || command.operands.length > 1 || needsKeys
   if (isWhole || flags.expand) await printContent(command, process)
   else await printPrefix(command, process)
   return 0
@@ -88,25 +92,33 @@ async function printPrefix(command: Subcommand<'export'>, process: CommandProces
   }
 }
 
+/** Finds the folder that an operand names, or the key if the format can hold a lone one. */
+async function select(source: ExportSource, name: string, format: ExportFormat | ConfigFormat) {
+  const { store, at } = source
+  const isKey = !isConfigFormat(format) && (await isOneKey(store, Buffer.from(name), [at]))
+  const prefixText = isKey ? name : folderOf(name)
+  const prefix = fromText(prefixText)
+  const pages = isKey ? [await readKey(source, prefix)] : readPrefix(store, prefix, at)
+  return { prefixText, prefix, pages }
+}
+
 async function write(
-  { store, at, signal }: ExportSource,
+  source: ExportSource,
   format: ExportFormat | ConfigFormat,
   command: Subcommand<'export'>,
   { stdout, stderr }: CommandProcess,
 ): Promise<void> {
-  const prefixText = command.operands[0] ?? ''
-  const prefix = fromText(prefixText)
+  const { signal } = source
+  const { prefixText, prefix, pages } = await select(source, command.operands[0] ?? '', format)
   const writer = isConfigFormat(format) ? undefined : new ExportWriter(format)
   /** A configuration file is checked as a whole before any of it is written. */
   const held: StoredEntry[] = []
   // Output that scrolls past on the terminal is its own progress.
   const progress = stdout.isTTY ? undefined : new ProgressLine(stderr)
   let [keys, bytes, skipped] = [0, 0, 0]
-  let neighbors: string | undefined
   try {
-    for await (const { entries, revision } of readPrefix(store, prefix, at)) {
+    for await (const { entries, revision } of pages) {
       const wanted = entries.filter(({ key }) => isExported(key, prefix))
-      neighbors ??= neighborWarning(prefix, wanted)
       keys += wanted.length
       skipped += entries.filter(({ key }) => !isTransferred(key, prefix)).length
       if (writer === undefined) {
@@ -128,16 +140,19 @@ async function write(
   } finally {
     progress?.clear()
   }
+  const missing = `no keys start with ${quote(prefixText)}`
+  // A program would start from the empty file. An export file says that it is empty.
+  if (keys === 0 && isConfigFormat(format) && !isGiven(command.flags.required))
+    throw new Error(missing)
   const end = isConfigFormat(format)
     ? await configFileText(held, format, prefix, command, stderr)
     : (writer?.end() ?? '')
   stdout.write(stdout.isTTY ? forTerminal(end) : end)
   await drained(stdout, signal)
   signal?.throwIfAborted()
-  if (neighbors !== undefined) printProblem(stderr, `warning: ${neighbors}`)
   if (skipped > 0)
     printProblem(stderr, `skipped ${counted(skipped, 'key')} under ${reservedPrefix}`)
-  else if (keys === 0) printProblem(stderr, `no keys start with ${quote(prefixText)}`)
+  else if (keys === 0) printProblem(stderr, missing)
   if (!isConfigFormat(format) && !fitsImport(format, keys, bytes + end.length)) {
     const advice = format === 'yaml' ? 'JSON or narrower prefixes' : 'narrower prefixes'
     printProblem(stderr, `this export is too large to import as one file; use ${advice}`)

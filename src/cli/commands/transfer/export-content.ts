@@ -10,12 +10,10 @@ import {
   fromText,
   isConfigFormat,
   isExported,
-  neighborWarning,
   type StoredEntry,
 } from '../../../transfer/index.js'
 import {
   belongsTo,
-  emptyPrefixWarning,
   isFolderMarker,
   type Layer,
   mergeFlat,
@@ -23,7 +21,7 @@ import {
   propertyName,
   settingId,
 } from '../../../transfer/keys/index.js'
-import { printProblem } from '../../output/printing.js'
+import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -37,6 +35,8 @@ export interface Keys {
   /** One layer per prefix. */
   readonly layers: readonly (readonly StoredEntry[])[]
   readonly revision: number
+  /** Set if one key was read in place of a folder. */
+  readonly key?: ByteString
 }
 
 /** Its message quotes no value. */
@@ -46,20 +46,25 @@ export class MissingKeysError extends Error {}
 export class ExportContent {
   /** The prefixes, or with `--format raw` the key. */
   readonly prefixes: readonly ByteString[]
+  /** The same, as text. */
+  readonly names: readonly string[]
+  /** The operand as it was given, if the format can hold a lone key. */
+  readonly possibleKey: string | undefined
   readonly #required: readonly string[]
   readonly #format: ReturnType<typeof exportFormatOf> | 'raw'
   readonly #command: Subcommand<'export'>
   readonly #stderr: CommandProcess['stderr']
   /** Those of the last rendering, which `--watch` does not repeat. */
   readonly #warnings = new Set<string>()
-  #prefixWarnings: readonly string[] = []
 
   /** @throws MetastoreError `configuration-invalid` */
   constructor(command: Subcommand<'export'>, stderr: CommandProcess['stderr']) {
     const { flags, operands } = command
-    this.prefixes = operands.map((prefix) => fromText(prefix))
-    this.#required = requiredPrefixes(flags, operands)
     this.#format = flags.format === 'raw' ? 'raw' : exportFormatOf(command)
+    this.names = this.isSingleKey ? operands : operands.map(folderOf)
+    this.prefixes = this.names.map((name) => fromText(name))
+    this.possibleKey = isConfigFormat(this.#format) ? undefined : operands[0]
+    this.#required = requiredPrefixes(flags, this.names)
     this.#command = command
     this.#stderr = stderr
     if (operands.length > 1 && !isConfigFormat(this.#format)) {
@@ -79,7 +84,7 @@ export class ExportContent {
   }
 
   /** @throws if there are no keys, which must never blank a file, or the format cannot hold them */
-  async render({ layers: stored, revision }: Keys): Promise<Rendering> {
+  async render({ layers: stored, revision, key: loneKey }: Keys): Promise<Rendering> {
     const { prefixes } = this
     const format = this.#format
     const layers = prefixes.map((prefix, index) =>
@@ -106,7 +111,7 @@ export class ExportContent {
       return { content: Buffer.from(text), revision }
     }
     const writer = new ExportWriter(format)
-    const start = writer.start(prefix, revision)
+    const start = writer.start(loneKey ?? prefix, revision)
     const parts = [start, ...entries.map((entry) => writer.entry(entry)), writer.end()]
     return { content: Buffer.concat(parts.map((part) => Buffer.from(part))), revision }
   }
@@ -120,35 +125,25 @@ export class ExportContent {
     return start < 0 || end < 0 ? [content] : [content.subarray(0, start), content.subarray(end)]
   }
 
-  /** Warns of empty prefixes and neighboring folders. Throws if too much is missing. */
+  /** Throws if a required prefix has no keys, or none has. */
   #checkPrefixes(layers: Keys['layers']): void {
-    const names = this.#command.operands
+    const { names } = this
     const empty = names.filter((_, index) => layers[index]?.length === 0)
     const absent =
       empty.length === names.length ? empty : empty.filter((name) => this.#required.includes(name))
-    if (absent.length > 0) {
-      const list = absent.map((name) => quote(name)).join(', ')
-      throw new MissingKeysError(
-        this.isSingleKey ? `key ${list} not found` : `no keys start with ${list}`,
-      )
-    }
-    const warnings = [
-      emptyPrefixWarning(names),
-      ...empty.map((name) => `no keys start with ${quote(name)}`),
-      ...this.prefixes.map((prefix, at) => neighborWarning(prefix, layers[at] ?? [])),
-    ].filter((warning) => warning !== undefined)
-    for (const warning of warnings.filter((each) => !this.#prefixWarnings.includes(each))) {
-      printProblem(this.#stderr, `warning: ${warning}`)
-    }
-    this.#prefixWarnings = warnings
+    if (absent.length === 0) return
+    const list = absent.map((name) => quote(name)).join(', ')
+    if (this.isSingleKey) throw new MissingKeysError(`key ${list} not found`)
+    const advice = '; if that is intended, set --required to the other prefixes'
+    throw new MissingKeysError(`no keys start with ${list}${absent === empty ? '' : advice}`)
   }
 
   /** Returns what to write. Merged entries are in key order, and lose their prefixes. */
   #settings(stored: Keys['layers']): Pick<StoredEntry, 'key' | 'value'>[] {
-    const { flags, operands } = this.#command
+    const { flags } = this.#command
     const format = this.#format
     const written = this.prefixes.map(({ length }, at) => ({
-      prefix: operands[at] ?? '',
+      prefix: this.names[at] ?? '',
       entries: (stored[at] ?? []).map(({ key, value }) => [key.slice(length), value] as const),
     }))
     const options = { isTyped: decodesValues(flags), names: nameStyleOf(flags) }

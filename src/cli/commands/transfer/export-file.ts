@@ -58,7 +58,7 @@ export async function exportToFile(
   // Until this runs, a signal can end the process at once: there is no temporary file.
   const update = async (from: { keys: Keys } | { store: RemoteStore }) => {
     let keys: Keys | Error | undefined = 'keys' in from ? from.keys : undefined
-    const watched = { prefixes: command.operands, exact: source.isSingleKey }
+    const watched = { prefixes: source.names, exact: source.isSingleKey }
     const reporter =
       'store' in from ? reporterOf(flags.report, from.store, watched, process.stderr) : undefined
     const verdicts = reporter && new ExportVerdicts(reporter)
@@ -174,7 +174,6 @@ async function follow(
           onKeys({ layers, revision: snapshot.revision }, snapshot)
         },
         onRejected: (error, snapshot) => onKeys(new MissingKeysError(messageOf(error)), snapshot),
-        onWarning: (message) => printProblem(stderr, `warning: ${message}`),
         onWaiting: (error) => setOut(messageOf(error)),
         onError: (error) => printProblem(stderr, messageOf(error)),
         onSync: (inSync) => setOut(inSync ? undefined : 'connection lost'),

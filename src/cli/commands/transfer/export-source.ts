@@ -1,5 +1,11 @@
 import { fromByteString } from '../../../base/encoding/bytes.js'
-import type { StoredEntry } from '../../../transfer/index.js'
+import { isOneKey } from '../../../client/index.js'
+import {
+  type ByteString,
+  fromText,
+  type StoredEntry,
+  type StoredPage,
+} from '../../../transfer/index.js'
 import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -31,21 +37,27 @@ export async function withExportSource<T>(
   )
 }
 
+export async function readKey({ store, at }: ExportSource, key: ByteString): Promise<StoredPage> {
+  const { kvs, header } = await store.range({ key: fromByteString(key), revision: at })
+  return { entries: kvs.map(entryOf), revision: at || (header?.revision ?? 0) }
+}
+
 /** Reads all of the export's prefixes at one revision. */
-export async function readKeys({ store, at }: ExportSource, source: ExportContent): Promise<Keys> {
+export async function readKeys(from: ExportSource, source: ExportContent): Promise<Keys> {
+  const { store, at } = from
+  const name = source.possibleKey
+  if (name && (source.isSingleKey || (await isOneKey(store, Buffer.from(name), [at])))) {
+    const key = fromText(name)
+    const { entries, revision } = await readKey(from, key)
+    return { layers: [entries], revision, key }
+  }
   const layers: StoredEntry[][] = []
   let revision = at
   for (const prefix of source.prefixes) {
     const pages: (readonly StoredEntry[])[] = []
-    if (source.isSingleKey) {
-      const { kvs, header } = await store.range({ key: fromByteString(prefix), revision })
-      pages.push(kvs.map(entryOf))
-      revision ||= header?.revision ?? 0
-    } else {
-      for await (const page of readPrefix(store, prefix, revision)) {
-        pages.push(page.entries)
-        revision = page.revision
-      }
+    for await (const page of readPrefix(store, prefix, revision)) {
+      pages.push(page.entries)
+      revision = page.revision
     }
     layers.push(pages.flat())
   }

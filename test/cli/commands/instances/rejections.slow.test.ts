@@ -438,7 +438,7 @@ test('instances that are each in a fleet of their own get a warning', async () =
 
 test('run gives that warning too', async () => {
   const { client, report, run } = await openFleet(endpoint)
-  await client.put('app/x', '1')
+  for (const key of ['app/x', 'hosts/b/x']) await client.put(key, '1')
   const prefixes = ['app/', 'hosts/a/']
   await report('a', { prefixes })
   const flags = '--prefix app/ --prefix hosts/b/ --on-change rolling --report live/ --ready true'

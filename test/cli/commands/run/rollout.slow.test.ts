@@ -11,6 +11,7 @@ test('three of four programs answer throughout good and bad deploys', async () =
 
 test('rolling warns without --ready', async () => {
   await using server = await createMetastore()
+  await server.client.put('web/port', '1')
   let output = ''
   const sink = { write: (text) => (output += text), on: () => {} }
   const flags = '--prefix web/ --report live/ --on-change rolling --min-ready 1s'.split(' ')

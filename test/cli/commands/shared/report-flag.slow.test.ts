@@ -179,7 +179,7 @@ test('export reports keys that the format cannot hold, without a part of the val
 
 test.each([
   ['run --prefix web/ --report web/instances/ -- true', 'overlaps the watched prefix "web/"'],
-  ['run --prefix web --report web-instances/ -- true', 'overlaps the watched prefix "web"'],
+  ['run --prefix web- --report web-instances/ -- true', 'overlaps the watched prefix "web-"'],
   ['run --prefix web/ --report= -- true', '--report: must not be empty'],
   ['run --prefix web/ --on-change rolling -- true', 'rolling requires --report'],
   ['run --prefix web/ --ready= -- true', '--ready: must not be empty'],

@@ -150,23 +150,23 @@ test('a failed reload stays due for the next export, until it succeeds', async (
 test('merges several prefixes as run does', async () => {
   const { run, put } = await start()
   for (const key of ['a/db/host', 'a/port', 'a/prod/DB_HOST', 'ab/x']) await put(key, key)
-  expect(await run('a/', 'a/prod/', 'b/', '--format', 'env')).toEqual({
+  expect(await run('a', 'a/prod/', 'b/', '--format', 'env', '--required', 'a')).toEqual({
     code: 0,
     out: 'DB_HOST=a/prod/DB_HOST\nPORT=a/port\n',
-    err: 'metastore: warning: no keys start with "b/"\n',
+    err: '',
   })
   for (const [problem, ...words] of [
     ['several prefixes require --format', 'a/', 'b/'],
     ['several prefixes require --format', 'a/', 'b/', '--format', 'raw'],
     ['no keys start with "b/"', 'b/', '--required', 'b/'],
+    ['no keys start with "b/"; if that is intended', 'a/', 'b/', '--format', 'env'],
+    ['add --all', 'a/', '', '--format', 'env'],
     ['not one of the prefixes', 'a/', '--required', 'b/'],
   ]) {
     const result = await run(...words)
     expect([result.code > 0, result.out]).toEqual([true, ''])
     expect(result.err).toContain(problem)
   }
-  expect((await run('b/', 'a', '--format', 'properties')).err).toContain('such as "ab/"')
-  expect((await run('a/', '', '--format', 'env')).err).toContain('includes every key')
 })
 
 test('--watch follows several prefixes, and keeps the file without a required one', async () => {
@@ -185,5 +185,5 @@ test('--watch follows several prefixes, and keeps the file without a required on
   await remove('b/x')
   await waitFor('the update', () => read('out') === 'X=1\n')
   watch.signal('SIGTERM')
-  expect((await watch).err).toContain('warning: no keys start with "b/"')
+  expect((await watch).code).toBe(0)
 })

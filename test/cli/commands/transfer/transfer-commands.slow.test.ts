@@ -17,6 +17,7 @@ import { KeysService } from '../../../../src/wire/generated/services.js'
 import { KeyChange, PutRequest, RequestOp } from '../../../../src/wire/index.js'
 import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
+import { runLine } from '../../../support/run-command.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 
 async function start(options = {}) {
@@ -47,7 +48,7 @@ async function start(options = {}) {
   }
   const values = async (prefix = '') =>
     Object.fromEntries((await stored(prefix)).map(({ key, value }) => [key, value]))
-  return { store, run, put, stored, values }
+  return { store, run, put, stored, values, env: { ETCDCTL_ENDPOINTS: server.endpoints.join() } }
 }
 
 test('copies a prefix through an export in either format', async () => {
@@ -133,7 +134,7 @@ test('warns before it uses several transactions, and shows progress on a termina
   const { err } = await run('import - --max-request-bytes 200000', file.join('\n'), true)
   expect(err).toMatch(/not atomic: 130 changes need 2 transactions.*importing: 35 of 130/s)
   expect(await stored()).toHaveLength(130)
-  expect((await run('export K', '', true)).err).toContain('exporting: 130 keys')
+  expect((await run('export  --all', '', true)).err).toContain('exporting: 130 keys')
 })
 
 test('applies a large import in one revision, and keeps the limit of a transaction', async () => {
@@ -434,15 +435,42 @@ test('a prune of most keys is previewed, but applied only with --force', async (
   expect(await values()).toEqual({ 'shop/port': '1' })
 })
 
-test('export and rollback warn if they include a neighboring folder', async () => {
-  await using folder = await temporaryFolder('neighbors')
-  const { run, put } = await start()
-  await put('shop/port', '1')
-  expect((await run('export shop')).err).toBe('')
-  await put('shop-secrets/key', '2')
-  const output = `--output ${folder.path}/out`
-  for (const words of ['export', `export ${output}`, 'rollback --to 2 --dry-run']) {
-    expect((await run(`${words} shop`)).err).toContain('other folders, such as "shop-secrets/"')
-    expect((await run(`${words} shop/`)).err).not.toContain('other folders')
+test.each(['', ' --output FILE'])(
+  'export%s takes a name without its slash for the folder, or else the key',
+  async (output) => {
+    await using folder = await temporaryFolder('export')
+    const { run, put, values } = await start()
+    for (const key of ['shop/port', 'shop/port2', 'shop-secrets/key', 'shopping'])
+      await put(key, '1')
+    const path = join(folder.path, 'out')
+    const copy = async (name: string, flags: string) => {
+      const { out } = await run(`export ${name}${output.replace('FILE', path)}`)
+      return (await run(`import ${output ? path : '-'} ${flags}`, out)).code
+    }
+    await copy('shop', '--prefix x --prune')
+    await copy('shop/port', '--prefix y/')
+    expect(await copy('shop/port', '--prefix x/ --prune')).toBe(1)
+    expect(await copy('shop/port', '--prune')).toBe(0)
+    const keys = 'shop-secrets/key shop/port shop/port2 shopping x/port x/port2 y/port'
+    expect(Object.keys(await values())).toEqual(keys.split(' '))
+  },
+)
+
+test('a program starts only if its prefixes have keys, or may be empty', async () => {
+  const { run, put, env } = await start()
+  for (const key of ['shop/port', 'shopping/node/options']) await put(key, '1')
+  const program = ['--', process.execPath, '-e', 'process.exit(Number(process.env.PORT) + 6)']
+  const codeOf = async (flags: string) =>
+    (await runLine(['run', ...flags.split(' '), ...program], env)).code
+  for (const [flags, code] of [
+    ['--prefix shop', 7],
+    ['--prefix shop --prefix=', 2],
+    ['--prefix shop --prefix canary', 1],
+    ['--prefix shop --prefix canary --required shop', 7],
+    ['--prefix shop --prefix canary --required=false', 7],
+  ] as const) {
+    expect(await codeOf(flags), flags).toBe(code)
   }
+  expect(await run('export shpo --format env')).toMatchObject({ code: 1, out: '' })
+  expect(await run('export shpo --format env --required=false')).toMatchObject({ code: 0 })
 })
