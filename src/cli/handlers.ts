@@ -11,6 +11,7 @@ type Handler<Name extends CommandName> = (
 ) => Promise<number> | Promise<void>
 
 const keys = () => import('./commands/keys/key-commands.js')
+const copy = async () => (await import('./commands/transfer/copy-command.js')).runCopy
 const cert = () => import('./commands/setup/cert-command.js')
 const member = () => import('./commands/admin/member-command.js')
 const user = () => import('./commands/admin/user-command.js')
@@ -22,6 +23,8 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   del: async () => (await keys()).runDelete,
   ls: async () => (await keys()).runList,
   watch: async () => (await keys()).runWatch,
+  cp: copy,
+  mv: copy,
   history: async () => (await import('./commands/history/history-command.js')).runHistory,
   diff: async () => (await import('./commands/history/diff-command.js')).runDiff,
   rollback: async () => (await import('./commands/history/rollback-command.js')).runRollback,

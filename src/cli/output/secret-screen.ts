@@ -1,7 +1,7 @@
 import { fromByteString } from '../../base/encoding/bytes.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { maskDiff } from '../../domain/keys/secrets.js'
-import type { ByteString, Change } from '../../transfer/index.js'
+import type { ByteString, Change, CopyChange } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
 import { dataField, keyField } from './key-output.js'
 import { printProblem } from './printing.js'
@@ -34,16 +34,17 @@ export class SecretScreen {
     this.#isActive = this.#isRequested || !(isDataSource || flags['show-secrets'])
   }
 
-  mask(change: Change): Change {
-    const { key, before, after } = change
-    const masked = this.#isActive ? maskDiff(key, { before: before?.value, after }) : undefined
+  mask(change: CopyChange): Change {
+    const { key, before, after, counterpart } = change
+    const values = { before: before?.value, after }
+    const masked = this.#isActive ? maskDiff(key, values, counterpart) : undefined
     if (masked === undefined) return change
     this.#hasMasked = true
     return { key, before: before && { ...before, value: masked.before ?? '' }, after: masked.after }
   }
 
   /** A value with a secret is left out, because a script could store the mask, unless it asked for one. */
-  jsonOf(change: Change): JsonChange {
+  jsonOf(change: CopyChange): JsonChange {
     const masked = this.mask(change)
     const entryOf = (real: ByteString | undefined, shown: ByteString | undefined) => {
       if (shown === undefined) return undefined

@@ -19,7 +19,7 @@ Examples:
     --initial-advertise-peer-urls http://10.0.0.1:2380 \\
     --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
 
-Keys: metastore get --help (also put, del, ls and watch)
+Keys: metastore get --help (also put, del, ls, watch, cp and mv)
 History: metastore history --help (also diff, undo and rollback)
 Topics: metastore topic --help
 Backups: metastore snapshot --help

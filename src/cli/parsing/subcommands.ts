@@ -11,6 +11,7 @@ import {
   type Parsed,
   resultJsonFlag,
 } from './command-definition.js'
+import { copyCommands } from './copy-definitions.js'
 import { flag, withChoices } from './flag.js'
 import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
@@ -297,7 +298,11 @@ const version = {
 
 /** The sections of `metastore help`. */
 export const commandSections = [
-  { title: 'Keys', summary: 'Read, write and watch keys', commands: keyCommands },
+  {
+    title: 'Keys',
+    summary: 'Read, write, copy and watch keys',
+    commands: [...keyCommands, ...copyCommands],
+  },
   { title: 'History', summary: 'See who changed what, and undo it', commands: historyCommands },
   {
     title: 'Config',

@@ -63,6 +63,8 @@ const previews = [
   ['put a/9', 'would create "a/9" with 8 bytes'],
   ['del a/ --prefix', 'would delete 2 keys'],
   ['rollback a/ --to 2 --yes', '1 deleted'],
+  ['cp a/ b/ --yes', '2 added'],
+  ['mv a/ b/ --yes', '2 added, 0 changed, 2 deleted'],
   ['undo 3 --yes', '1 deleted'],
   ['import ~/in.json --prefix a/ --prune', '1 changed, 1 deleted'],
   ['export a/ --output ~/in.json --reload false', 'would replace'],

@@ -31,6 +31,7 @@ test.each([
   ['topic read t --f', '--from --follow'],
   ['put "a b" --rea', '--reason'],
   ['put k -- --rea', ''],
+  ['mv a b --ex', '--except --exact'],
   ['get ', ''],
   ['get topic ', ''],
   ['--engine ', 'memory level'],

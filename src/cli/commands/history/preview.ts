@@ -1,4 +1,4 @@
-// The output that `rollback` and `undo` share.
+// The output that `rollback`, `undo`, `cp` and `mv` share.
 
 import { configurationError } from '../../../base/errors/errors.js'
 import { countClientKeys } from '../../../domain/keys/client-keys.js'
@@ -15,10 +15,10 @@ import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 
-type PreviewedCommand = Subcommand<'rollback' | 'undo'>
+type PreviewedCommand = Subcommand<'rollback' | 'undo' | 'cp' | 'mv'>
 
 export interface Summary {
-  /** The JSON fields that say what is reverted. */
+  /** The JSON fields that say what the command acts on. */
   readonly subject: object
   /** Such as `nothing to undo`. */
   readonly ifEmpty: string

@@ -1,0 +1,73 @@
+import { messageOf } from '../../../base/errors/errors.js'
+import { transferStoreOf } from '../../../client/stored-entries.js'
+import { advise } from '../../../domain/remedies/advise.js'
+import {
+  CopyError,
+  type CopyRequest,
+  planCopy,
+  prepareCopy,
+  type TransferStore,
+} from '../../../transfer/index.js'
+import { describeKey } from '../../output/diff-printing.js'
+import { printedCommand } from '../../output/printed-command.js'
+import { reasonOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { Preview } from '../history/preview.js'
+import { withStore } from '../shared/client-flags.js'
+import { confirm } from '../shared/prompts.js'
+import { explainPairError, pairRequestOf } from './pair-flags.js'
+
+type CopyCommand = Subcommand<'cp' | 'mv'>
+
+const words = {
+  cp: { ask: 'Copy', done: 'Copied', ifEmpty: 'nothing to copy' },
+  mv: { ask: 'Move', done: 'Moved', ifEmpty: 'nothing to move' },
+}
+
+/** Runs `metastore cp` and `metastore mv`. */
+export function runCopy(command: CopyCommand, process: CommandProcess): Promise<void> {
+  const { name, flags } = command
+  const { ask, done, ifEmpty } = words[name]
+  const request = { ...pairRequestOf(command), mode: modeOf(command) }
+  const reason = reasonOf(command)
+  const preview = new Preview(command, process)
+  return withStore(command, process, async (remote) => {
+    const store = transferStoreOf(remote, reason)
+    const plan = await planCopy(store, request)
+    const { write, canUndo } = await prepareCopy(store, plan, flags)
+    for (const change of plan.changes) await preview.add(change)
+    for (const key of plan.skipped) await preview.skip(key)
+    const [source, destination] = [describeKey(plan.source), describeKey(plan.destination)]
+    const subject = { source, destination, unchanged: plan.unchanged }
+    const warnings = plan.warnings.map((warning) => `warning: ${warning}`)
+    if (!(await preview.summarize({ subject, ifEmpty, warnings }))) return
+    if (!flags.yes) await confirm(name, `${ask} ${source} to ${destination}?`, process)
+    const revision = await write().catch((error: unknown) => {
+      throw withOutcome(store, error)
+    })
+    const summary = `${done} ${source} to ${destination} (new revision ${revision})`
+    const outcome = { ...preview.count.toJSON(), revision }
+    if (!canUndo) return preview.finish(summary, outcome)
+    await preview.print(summary)
+    const undo = printedCommand('undo', [String(revision)], [], flags.endpoints[0])
+    await preview.finish(`To undo: ${undo}`, outcome)
+  }).catch((error: unknown) => {
+    throw explainPairError(command, error, {
+      'needs-force': name === 'mv' ? advise('force-move') : advise('force-pruning-copy'),
+      'too-large': 'nothing was changed; select fewer keys at a time with --only',
+      conflict: 'nothing was changed; run the command again',
+    })
+  })
+}
+
+function modeOf(command: CopyCommand): CopyRequest['mode'] {
+  if (command.name === 'mv') return 'move'
+  return command.flags.prune ? 'prune' : 'copy'
+}
+
+function withOutcome(store: TransferStore, error: unknown): unknown {
+  if (error instanceof CopyError || store.kindOf(error) === 'rejected') return error
+  const outcome = 'either all changes were applied or none; check with --dry-run'
+  return new Error(`${messageOf(error)}\n${outcome}`, { cause: error })
+}
