@@ -33,7 +33,7 @@ export async function readCurrent(
 export function firstKeysOf(store: TransferStore): FirstKeys {
   return async (ranges) => {
     try {
-      return (await store.read(ranges)).entries.map(({ key }) => key)
+      return (await store.read(ranges)).entries
     } catch (error) {
       if (['denied', 'too-large'].includes(store.kindOf(error))) return undefined
       throw error

@@ -1,9 +1,9 @@
-// Finds what an import would make a service misread. Messages name keys but no values, which may
-// be secrets.
+// Finds the stored keys that an import would leave above or below its own, as `db` is above `db/port`.
 
+import { ImportError } from './file-entry.js'
 import type { Change, TransactionLimits } from './import-plan.js'
 import { describeProblems, maxKeyDepth } from './keys/index.js'
-import type { ByteString } from './stored-entry.js'
+import type { ByteString, StoredEntry } from './stored-entry.js'
 import { decodeUtf8 } from './utf8.js'
 
 /** Bounds the extra reads of a bulk load. */
@@ -16,10 +16,12 @@ interface Range {
 }
 
 /** Reads the first key of each range in one transaction. Returns undefined if that is rejected. */
-export type FirstKeys = (ranges: readonly Range[]) => Promise<ByteString[] | undefined>
+export type FirstKeys = (ranges: readonly Range[]) => Promise<readonly StoredEntry[] | undefined>
 
 interface WarningOptions {
   readonly prefix: ByteString | undefined
+  /** A copy of stored keys is imported as it is. */
+  readonly isDump: boolean | undefined
   readonly limits: TransactionLimits
   /** Undefined if pruning or validation deals with the keys that cannot be nested. */
   readonly firstKeys: FirstKeys | undefined
@@ -27,25 +29,31 @@ interface WarningOptions {
   readonly hints: { readonly prune: string }
 }
 
+/**
+ * Returns warnings about the conflicts of a dump, and those with leased keys, which no import removes.
+ * @throws ImportError for any other conflict
+ */
 export async function importWarnings(
   changes: readonly Change[],
-  { prefix = '', limits, firstKeys, hints }: WarningOptions,
+  { prefix = '', isDump, limits, firstKeys, hints }: WarningOptions,
 ): Promise<string[]> {
-  const conflicts = firstKeys
-    ? await findKeys(rangesAround(changes, prefix), firstKeys, limits)
-    : []
-  return warningOf(
-    conflicts,
-    `the file adds a key above or below this stored key, so the prefix cannot be read as nested settings; unless it is leased, delete it, or ${hints.prune}`,
-  )
+  if (firstKeys === undefined) return []
+  const conflicts = await findKeys(rangesAround(changes, prefix), firstKeys, limits)
+  const reason =
+    'the file adds a key above or below this stored key, so the prefix cannot be read as nested settings'
+  const leased = conflicts.filter(({ isLeased }) => isLeased)
+  const lasting = conflicts.filter(({ isLeased }) => !isLeased)
+  const [problem] = warningOf(lasting, `${reason}; delete it, or ${hints.prune}`)
+  if (problem !== undefined && !isDump) throw new ImportError(problem)
+  return warningOf(leased, `${reason} while its lease lasts`).concat(problem ?? [])
 }
 
 async function findKeys(
   ranges: Range[],
   firstKeys: FirstKeys,
   { maxOperations, maxBytes }: TransactionLimits,
-): Promise<ByteString[]> {
-  const keys: ByteString[] = []
+): Promise<StoredEntry[]> {
+  const keys: StoredEntry[] = []
   while (ranges.length > 0) {
     const batch: Range[] = []
     for (let bytes = 0; batch.length < maxOperations && bytes < maxBytes / 4; ) {
@@ -55,11 +63,11 @@ async function findKeys(
       bytes += 2 * range.key.length
     }
     const found = await firstKeys(batch)
-    // Each denial is audited, so one is enough. A warning must not fail the import.
+    // Each denial is audited, so one is enough. Keys that the user cannot read stop nothing.
     if (found === undefined) break
     keys.push(...found)
   }
-  return keys.sort()
+  return keys
 }
 
 /** Covers the keys above and below each added key, as `db` is above `db/port`. */
@@ -81,7 +89,7 @@ function rangesAround(changes: readonly Change[], prefix: ByteString): Range[] {
   return ranges
 }
 
-function warningOf(keys: readonly ByteString[], reason: string): string[] {
-  if (keys.length === 0) return []
-  return [describeProblems([{ keys: keys.map((key) => decodeUtf8(key) ?? key), reason }])]
+function warningOf(entries: readonly StoredEntry[], reason: string): string[] {
+  const keys = entries.map(({ key }) => decodeUtf8(key) ?? key).sort()
+  return keys.length === 0 ? [] : [describeProblems([{ keys, reason }])]
 }

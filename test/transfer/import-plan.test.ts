@@ -81,6 +81,19 @@ test.each([
   expect(planImport(file, [stored('a', before)], {}).changes[0]?.after).toBe(after)
 })
 
+test('a configuration file cannot add a key below a stored one, unless that is leased', async () => {
+  const changes = [{ key: 'db/port', before: undefined, after: '1' }]
+  const check = (isLeased: boolean, isDump: boolean) =>
+    importWarnings(changes, {
+      ...options,
+      isDump,
+      firstKeys: async () => [{ ...stored('db'), isLeased }],
+    })
+  await expect(check(false, false)).rejects.toThrow(/^"db": .*delete it/)
+  expect(await check(true, false)).toEqual([expect.stringContaining('lease')])
+  expect(await check(false, true)).toEqual([expect.stringContaining('delete it')])
+})
+
 test('the search for keys that cannot be nested stops at the first rejection', async () => {
   const changes = Array.from({ length: 300 }, (_, at) => ({
     key: `${at}`,

@@ -77,6 +77,7 @@ export async function previewImport(
   const warnings = await importWarnings(plan.changes, {
     prefix: parsed.prefix,
     limits,
+    isDump: parsed.isDump,
     firstKeys: prune ? undefined : firstKeysOf(store),
     hints,
   })

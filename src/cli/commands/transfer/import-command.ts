@@ -176,6 +176,7 @@ class ImportRun {
     const warnings = await importWarnings(changes, {
       prefix: file.prefix,
       limits,
+      isDump: file.isDump,
       firstKeys: prefix === undefined ? firstKeysOf(transfer) : undefined,
       hints: { prune: 'add --prune' },
     })
