@@ -80,7 +80,7 @@ test('rolls back a folder after a second preview, skips leased keys, and undoes 
   expect(await stored(served)).toEqual(broken)
 })
 
-test('warns of a wide rollback, and forces that of one busy key', async () => {
+test('rolls back a key without its neighbor, and forces that while it is busy', async () => {
   await using served = await serveKeys({ 'app/db': 'host: a\r\nport: 1\n' })
   await put(served, 'app/db', 'broken')
   await put(served, 'app/db-replica', 'wanted')
@@ -90,14 +90,11 @@ test('warns of a wide rollback, and forces that of one busy key', async () => {
   const dialog = page.getByRole('dialog')
   await dialog.getByLabel('Folder or prefix').pressSequentially('app/db')
   await dialog.getByLabel('Time or revision').pressSequentially('1d')
-  await dialog.getByRole('alert').getByText('deletes the whole folder').waitFor()
-  await dialog.getByRole('button', { name: 'Delete 2 keys' }).waitFor()
+  await dialog.getByRole('alert').getByText('the key did not exist then').waitFor()
+  await dialog.getByRole('button', { name: 'Delete 1 key' }).waitFor()
   await page.keyboard.press('ControlOrMeta+a')
   await page.keyboard.type('2')
   await dialog.getByRole('option', { name: 'change app/db broken → host: a ↵ port: 1' }).waitFor()
-  expect(await dialog.getByRole('alert').innerText()).toContain('app/db is a key')
-  await page.keyboard.press('Tab')
-  await page.keyboard.press('Space')
   const button = dialog.getByRole('button', { name: 'Roll back 1 key', exact: true })
   await button.waitFor()
   expect(await dialog.getByRole('alert').count()).toBe(0)

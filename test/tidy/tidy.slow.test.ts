@@ -122,7 +122,7 @@ const mayImport: Record<string, readonly string[]> = {
     'net/tls',
     'wire',
   ],
-  ui: ['transfer'],
+  ui: ['transfer', 'transfer/keys'],
 }
 /** The entries of `src/member/`, from the lowest layer up. Each may import those before it. */
 const memberLayers = [
