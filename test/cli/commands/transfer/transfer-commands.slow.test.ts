@@ -74,8 +74,11 @@ test('exports a configuration file whole or not at all, also from the past', asy
   expect(past).toEqual({ code: 0, out: '[db]\nport = 80\n', err: '' })
   const conflict = expect.stringContaining('"a/db", "a/db/port"')
   expect(await run('export a/ --format toml')).toEqual({ code: 1, out: '', err: conflict })
-  const warning = expect.stringContaining('warning: "a/db": Node')
-  expect(await run('export a/ --format env')).toMatchObject({ code: 0, err: warning })
+  const misread = expect.stringMatching(/"a\/db": Node .*--reader sh/)
+  expect(await run('export a/ --format env')).toEqual({ code: 1, out: '', err: misread })
+  expect(await run('export a/ --format env --reader sh')).toMatchObject({ code: 0, err: '' })
+  expect(await run('export a/ --format env --reader zsh')).toMatchObject({ code: 2, out: '' })
+  expect(await run('export a/ --reader sh')).toMatchObject({ code: 2, out: '' })
   expect(await run('export a/ --typed')).toMatchObject({ code: 2, out: '' })
   expect(await run('export a/ --format env --yaml')).toMatchObject({ code: 2, out: '' })
 })
@@ -187,14 +190,16 @@ test('a schema checks the stored value that a file without types leaves in place
   expect((await load()).err).toContain('"a/port" must be integer')
 })
 
-test('warns of keys that a service would misread', async () => {
-  const { run } = await start()
+test('rejects keys that a service could not nest', async () => {
+  const { run, values } = await start()
   const load = async (file: string, flags = '') =>
     (await run(`import - --format yaml --prefix a/ ${flags}`.trim(), file)).err
   expect(await load('empty: {}\ndb: {port: 1}')).toBe('')
   const conflicting = 'empty: {cpu: 2}\ndb: none'
   expect(await load(conflicting, '--prune --dry-run')).toBe('')
   expect(await load(conflicting)).toMatch(/"a\/db\/port", "a\/empty": .*--prune/)
+  expect(await values()).toEqual({ 'a/db/port': '1', 'a/empty': '{}' })
+  expect(await load(conflicting, '--prune')).toBe('')
 })
 
 test('neither exports nor prunes topic metadata', async () => {
