@@ -6,7 +6,7 @@ import {
   checkInstances,
   type InstancesRequest,
 } from '../../../src/cli/commands/instances/check-instances.js'
-import { transferStoreOf } from '../../../src/cli/commands/shared/stored-entries.js'
+import { transferStoreOf } from '../../../src/client/stored-entries.js'
 import { prepareAtomicWrite } from '../../../src/transfer/index.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'

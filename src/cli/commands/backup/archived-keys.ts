@@ -1,10 +1,10 @@
 import { endNotice, replayArchive, withTemporaryWorkspace } from '../../../archive/replay/index.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
+import type { RangeStore } from '../../../client/stored-entries.js'
 import { RangeRequest, RangeResponse, ResponseHeader } from '../../../wire/index.js'
 import { printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import type { RangeStore } from '../shared/stored-entries.js'
 import { archivePointOf, withArchive, withTemporaryDirectory } from './open-archive.js'
 
 /** Replays the archive that `--from` names up to a point, and lets `work` read its keys. */

@@ -3,6 +3,7 @@
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { callHistory } from '../../../client/index.js'
+import { entryOf, type ImportStore, transferStoreOf } from '../../../client/stored-entries.js'
 import {
   defaultTransactionLimits,
   planUndo,
@@ -12,7 +13,6 @@ import {
 } from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { RevisedKey as RevisedKeyMessage } from '../../../wire/index.js'
-import { entryOf, type ImportStore, transferStoreOf } from '../shared/stored-entries.js'
 
 /** @throws UndoError; MetastoreError `unimplemented`, and the errors of `History.Revision` */
 export async function readUndoPlan(store: ImportStore, revision: number): Promise<UndoPlan> {

@@ -7,11 +7,11 @@ import { type InstancesStore, rangeOfScope } from '../../../client/rollout/follo
 import { type Diagnosis, diagnose } from '../../../client/rollout/state/diagnosis.js'
 import type { Rejected } from '../../../client/rollout/state/rejections.js'
 import type { PastEntry, ReadPast } from '../../../client/rollout/state/settings-changes.js'
+import { entryOf } from '../../../client/stored-entries.js'
 import { UndoError, type UndoPlan } from '../../../transfer/index.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { readUndoPlan } from '../history/undo-reading.js'
 import { findSkipped } from '../shared/find-skipped.js'
-import { entryOf } from '../shared/stored-entries.js'
 
 export interface UndoCommand {
   /** A command line for a shell. */

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../base/errors/errors.js'
 import type { InstancesStore } from '../../../client/rollout/follow-instances.js'
+import { transferStoreOf } from '../../../client/stored-entries.js'
 import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
-import { transferStoreOf } from '../shared/stored-entries.js'
 import type { Finding, UndoCommand } from './find-undo.js'
 
 export interface Undone {

@@ -1,5 +1,6 @@
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
+import { type ImportStore, transferStoreOf } from '../../../client/stored-entries.js'
 import {
   type ApplyOptions,
   applyPlan,
@@ -7,7 +8,6 @@ import {
   WriteConflict,
 } from '../../../transfer/index.js'
 import { describeKey } from '../../output/diff-printing.js'
-import { type ImportStore, transferStoreOf } from '../shared/stored-entries.js'
 
 /**
  * Applies a plan and returns the last revision.

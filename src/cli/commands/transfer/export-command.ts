@@ -1,6 +1,7 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { isOneKey } from '../../../client/index.js'
+import { readPrefix } from '../../../client/stored-entries.js'
 import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
 import {
   type ConfigFormat,
@@ -20,7 +21,6 @@ import { isGiven } from '../../parsing/flag.js'
 import { rejectWidePrefixes, requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { readPrefix } from '../shared/stored-entries.js'
 import { ExportContent } from './export-content.js'
 import { exportToFile } from './export-file.js'
 import { checkHeld, configFileText, exportFormatOf, forTerminal } from './export-format.js'

@@ -1,5 +1,6 @@
 import { fromByteString } from '../../../base/encoding/bytes.js'
 import { isOneKey } from '../../../client/index.js'
+import { entryOf, type RangeStore, readPrefix } from '../../../client/stored-entries.js'
 import {
   type ByteString,
   fromText,
@@ -10,7 +11,6 @@ import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
-import { entryOf, type RangeStore, readPrefix } from '../shared/stored-entries.js'
 import type { ExportContent, Keys } from './export-content.js'
 
 /** What an export reads: a cluster, or with `--from` a replayed archive. */

@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { readPrefix, transferStoreOf } from '../../../../src/cli/commands/shared/stored-entries.js'
 import { connectStore } from '../../../../src/client/index.js'
+import { readPrefix, transferStoreOf } from '../../../../src/client/stored-entries.js'
 import { prepareAtomicWrite } from '../../../../src/transfer/index.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 

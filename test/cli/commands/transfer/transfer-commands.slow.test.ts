@@ -4,10 +4,10 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
-import { readAtomicLimits, readPrefix } from '../../../../src/cli/commands/shared/stored-entries.js'
 import { applyImport } from '../../../../src/cli/commands/transfer/apply-import.js'
 import { describeChange } from '../../../../src/cli/output/diff-printing.js'
 import { connectStore } from '../../../../src/client/index.js'
+import { readAtomicLimits, readPrefix } from '../../../../src/client/stored-entries.js'
 import {
   defaultTransactionLimits,
   planImport,
