@@ -66,7 +66,16 @@ export const keyCommands = [
     name: 'ls',
     summary: 'List the keys under a prefix',
     operands: [['[prefix]', 'Key prefix (default: all keys)']],
-    flags: [ignoredPrefixFlag, jsonFlag, ...pageFlags, ...clientFlags],
+    flags: [
+      ignoredPrefixFlag,
+      jsonFlag,
+      flag(
+        '--type <types>',
+        'List only the keys whose values are read as one of these comma-separated types: text, quoted (a JSON string), number, boolean, null, array, object or binary',
+      ),
+      ...pageFlags,
+      ...clientFlags,
+    ],
   },
   {
     name: 'watch',

@@ -26,7 +26,13 @@ export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
 export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
 export { propertyName } from './property-name.js'
 export { type ExpandOptions, ExpansionError, expandReferences } from './references.js'
-export { decodeValue, encodeString, encodeUntyped, parseSetting } from './setting-value.js'
+export {
+  decodeValue,
+  encodeString,
+  encodeUntyped,
+  parseSetting,
+  valueTypes,
+} from './setting-value.js'
 export {
   caseWarnings,
   hasDeliberateCase,

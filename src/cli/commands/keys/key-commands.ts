@@ -20,6 +20,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
 import { rejectSecretNewline } from './secret-newline.js'
+import { typeFilterOf } from './type-filter.js'
 
 type KeyCommand = Subcommand<'get' | 'del' | 'watch'>
 
@@ -159,6 +160,7 @@ function printPrefix(
 ) {
   const { flags } = command
   const output = new KeyOutput(process.stdout)
+  const filter = command.name === 'ls' ? typeFilterOf(command.flags.type) : undefined
   const print = (keyValue: KeyValue): void => {
     if (flags.json) {
       output.element(jsonOf(keyValue, !keysOnly))
@@ -168,7 +170,7 @@ function printPrefix(
     if (!keysOnly) output.line(keyValue.value)
   }
   return withStore(command, process, async (store) => {
-    for await (const page of pagesOf(store, command, keysOnly)) {
+    for await (const page of pagesOf(store, command, keysOnly, filter)) {
       for (const keyValue of page) print(keyValue)
       output.flush()
       await drained(process.stdout)
@@ -183,14 +185,18 @@ async function* pagesOf(
   store: RemoteStore,
   command: Subcommand<'get' | 'ls'>,
   keysOnly: boolean,
+  filter: ((keyValue: KeyValue) => boolean) | undefined,
 ): AsyncGenerator<readonly KeyValue[]> {
   let remaining = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const read = (request: Partial<RangeRequest>) =>
-    store.range({ ...request, keysOnly, limit: Math.min(request.limit ?? 0, remaining) })
+    store.range(
+      filter ? request : { ...request, keysOnly, limit: Math.min(request.limit ?? 0, remaining) },
+    )
   const options = { revision: await revisionOf(store, readPointOf(command)) }
   for await (const { kvs } of readPages(read, rangeOf(command.operands[0] ?? ''), options)) {
-    yield kvs
-    remaining -= kvs.length
+    const wanted = filter ? kvs.filter(filter).slice(0, remaining) : kvs
+    yield wanted
+    remaining -= wanted.length
     if (remaining <= 0) return
   }
 }

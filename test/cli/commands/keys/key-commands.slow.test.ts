@@ -222,6 +222,17 @@ test('the advice needs no permission beyond the key', async () => {
   expect(await run('watch other/', { env })).toEqual([1, '', denied])
 })
 
+test('ls --type lists keys by how their values are read, without the values', async () => {
+  const values = { a: '"open', b: '"x"', c: 'null', d: '1.10', e: '{}', f: '""', g: binary }
+  for (const [name, value] of Object.entries(values))
+    await server.client.bytes().put(`types/${name}`, Buffer.from(value))
+  expect(await printed('ls types/ --type quoted,null')).toBe('types/b\ntypes/c\ntypes/f\n')
+  expect(await printed('ls types/ --type number,object --limit 1')).toBe('types/d\n')
+  expect(await printed('ls types/ --type text,binary')).toBe('types/a\ntypes/g\n')
+  expect(await printed('ls types/ --type quoted --json')).not.toContain('"value')
+  expect(await run('ls --type string')).toEqual([2, '', expect.stringContaining('text, quoted')])
+})
+
 test('export accepts --prefix', async () => {
   await server.client.put('saved/a', '1')
   for (const line of ['export saved/ --prefix', 'export --prefix saved/']) {
