@@ -57,7 +57,7 @@ export function testConfigCases(clientOf) {
 
   test('a configuration keeps its last good object, and names the bad key', async () => {
     const client = clientOf().namespace('rejected/')
-    await putAll(client, { 'a/db/host': 'h', 'a/db/size': '1', 'z/other': '1' })
+    await putAll(client, { 'a/db/host': 'h', 'a/db/size': '1', 'a/other': '1', 'z/other': '1' })
     await using config = await client.config(['a/', 'z/'], Pool)
     const { value } = config
     const rejected = once(config, 'error')
