@@ -3,12 +3,12 @@
 import { quote } from '../base/encoding/quoting.js'
 import { describePosition, positionAt } from '../base/encoding/syntax-problems.js'
 import { originalLineBreaks } from '../base/encoding/text-decoding.js'
+import { escapedForExpansion, unescapeQuoted } from './env-escapes.js'
 import { type FileEntry, ImportError } from './file-entry.js'
 import { encodeText } from './tree.js'
 
 const assignment = /^\s*(?:export\s+)?([\p{L}\p{N}_./-]+)\s*=/u
 const blank = /^\s*(?:#|$)/
-const escapes: Record<string, string> = { n: '\n', r: '\r', t: '\t', '\n': '' }
 
 export function isAssignment(line: string): boolean {
   return assignment.test(line)
@@ -36,6 +36,7 @@ export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEnt
       const firstLine = line
       const rest = content.slice(head.length)
       let value: string
+      let mark: string | undefined
       if (/^\s*["'`]/.test(rest)) {
         const open = end - rest.trimStart().length
         const close = closingQuote(text, open)
@@ -57,14 +58,18 @@ export function* envEntries(text: string, bytes?: Uint8Array): Generator<FileEnt
           if (breaks[line - 1] === '\n')
             value = value.replace(/\n/g, () => inside.next().value ?? '')
         }
-        if (text[open] === '"') {
-          value = value.replace(/\\([nrt\n"\\$`])/g, (_, code: string) => escapes[code] ?? code)
-        }
+        mark = text[open]
       } else {
         const comment = rest.search(/\s#/)
         value = (comment < 0 ? rest : rest.slice(0, comment)).trim()
       }
-      yield { key: encodeText(name, line), value: encodeText(value, line), line: firstLine }
+      const escaped = escapedForExpansion(value, mark)
+      yield {
+        key: encodeText(name, line),
+        value: encodeText(mark === '"' ? unescapeQuoted(value) : value, line),
+        line: firstLine,
+        ...(escaped !== undefined && { escaped: encodeText(escaped, line) }),
+      }
     }
     start = end + 1
   }

@@ -13,6 +13,8 @@ export interface FileEntry {
   readonly comparedBy?: 'value' | 'text' | undefined
   /** The top-level name that the key starts with, if that name has a `/` in it. */
   readonly splitName?: ByteString | undefined
+  /** The value for services that expand references, if they would change its literal text. */
+  readonly escaped?: ByteString
   /** Set if the key was attached to a lease when it was exported. */
   readonly isLeased?: boolean
 }

@@ -4,6 +4,7 @@ import { Allowance, type FileEntry, ImportError, importLimits } from './file-ent
 import { formatOfName, readDetected } from './format-detection.js'
 import { type ImportFormat, readAs, sourceOf } from './import-formats.js'
 import { folderOfBytes } from './keys/prefix-rule.js'
+import { unescapedWarnings, withEscapes } from './quoted-references.js'
 import { withWholeNames } from './split-names.js'
 import { type ByteString, isTransferred } from './stored-entry.js'
 import { quoteKey } from './utf8.js'
@@ -21,6 +22,8 @@ export interface ImportOptions {
    * false as the file spells it. Exports and other dumps hold stored bytes, which stay as they are.
    */
   readonly typed?: boolean | undefined
+  /** Escapes the quoted text of a .env file, for services that expand references. */
+  readonly expand?: boolean | undefined
 }
 
 export interface ImportFile {
@@ -53,14 +56,19 @@ export async function readImportFile(
   const reading = await (format ? readAs(format, source) : readDetected(name, source))
   const splits: string[] = []
   const rule = { isTyped: typed === true, isProperties: known === 'properties' }
+  const unescaped: ByteString[] = []
+  const read = withEscapes(reading.entries, options.expand ?? false, unescaped)
   // Without a prefix, the names are whole keys.
-  const entries =
-    prefix && typed !== false ? withWholeNames(reading.entries, rule, splits) : reading.entries
+  const entries = prefix && typed !== false ? withWholeNames(read, rule, splits) : read
   const file =
     'isPartial' in reading
       ? placeDump(reading, prefix)
       : place(entries, '', prefix && folderOfBytes(prefix))
-  return { ...file, warnings: [...(reading.warnings ?? []), ...splits, ...file.warnings] }
+  const literals = unescapedWarnings(unescaped, file.prefix ?? '')
+  return {
+    ...file,
+    warnings: [...(reading.warnings ?? []), ...splits, ...literals, ...file.warnings],
+  }
 }
 
 function placeDump(dump: Dump, given: ByteString | undefined): ImportFile {

@@ -116,10 +116,17 @@ export function* textEntries(
   { typed }: Source,
 ): Generator<FileEntry> {
   // JSON escapes only ASCII, so the bytes need no decoding.
+  const encode = (text: string): string => (typed ? JSON.stringify(text) : encodeUntyped(text))
   for (const entry of entries) {
-    if (typed === undefined)
-      yield { ...entry, value: encodeUntyped(entry.value), comparedBy: 'text' }
-    else yield typed ? { ...entry, value: JSON.stringify(entry.value) } : entry
+    const { value, escaped } = entry
+    yield typed === false
+      ? entry
+      : {
+          ...entry,
+          value: encode(value),
+          ...(escaped !== undefined && { escaped: encode(escaped) }),
+          ...(typed === undefined && { comparedBy: 'text' }),
+        }
   }
 }
 

@@ -65,7 +65,7 @@ export const typedFlag = flag(
 )
 export const expandFlag = flag(
   '--expand',
-  `Replace \${NAME} and \${NAME:-default} in values with the key that has this variable name; $\${ is a literal \${`,
+  `Replace \${NAME} in values with the key that has this variable name, with Compose's operators such as \${NAME:-default}; $\${ is a literal \${`,
 )
 export const maskSecretsFlag = flag(
   '--mask-secrets',

@@ -89,6 +89,10 @@ export const transferCommands = [
         '--typed [boolean]',
         'Store every value as JSON, or with =false as plain text without its type (default: quote only the strings that look like JSON)',
       ),
+      flag(
+        '--expand',
+        'Escape the quoted text of a .env file, for services that expand references',
+      ),
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       resultJsonFlag,

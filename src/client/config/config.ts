@@ -50,8 +50,9 @@ export interface ConfigOptions<Value = any> extends LiveOptions {
    */
   readonly rolling?: boolean | RollingConfigOptions<Value> | undefined
   /**
-   * Replaces `${NAME}` and `${NAME:-default}` in a value with the value of another key, before the
-   * schema. `db/password` has the name `DB_PASSWORD`, and `$${` is a literal `${`. A bad reference is
+   * Replaces `${NAME}` in a value with the value of another key, before the schema. Compose's
+   * operators work, such as `${NAME:-default}` and `${NAME:?message}`.
+   * `db/password` has the name `DB_PASSWORD`, and `$${` is a literal `${`. A bad reference is
    * rejected like a change that fails the schema.
    */
   readonly expand?: boolean | undefined

@@ -25,7 +25,9 @@ export {
 export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
 export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
 export { propertyName } from './property-name.js'
-export { type ExpandOptions, ExpansionError, expandReferences } from './references.js'
+export { ExpansionError } from './reference-problems.js'
+export { escapeDollars, withFieldNamesOf } from './reference-syntax.js'
+export { type ExpandOptions, expandReferences } from './references.js'
 export {
   decodeValue,
   encodeString,

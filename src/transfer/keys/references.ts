@@ -13,8 +13,6 @@ import { ExpansionError, type Failure, problemsOf } from './reference-problems.j
 import { hasJsonStrings, replaceStrings } from './reference-syntax.js'
 import { Targets } from './reference-targets.js'
 
-export { ExpansionError }
-
 export interface ExpandOptions extends EvaluationOptions {
   /**
    * Returns the values that the consumer's merge leaves. A bad reference elsewhere is

@@ -129,6 +129,7 @@ class ImportRun {
       format,
       document,
       typed: typedOf(this.#flags),
+      expand: this.#flags.expand,
       prefix: prefix && fromText(prefix),
     } as const
     const file = await readImportFile(bytes, options)
