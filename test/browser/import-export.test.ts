@@ -172,6 +172,23 @@ test('a large import renders only visible rows, is atomic if it can be, and othe
   expect(await stored('big')).toEqual(wanted)
 })
 
+test('an import in parts that changes a stored key needs consent', async () => {
+  await put('parts/key0', 'old')
+  const wanted = Object.fromEntries(Array.from({ length: 130 }, (_, at) => [`key${at}`, 'new']))
+  await using visitor = await visit(browser, `${served.url}/#/keys`)
+  const { page } = visitor
+  const json = { max_operations: '128', max_bytes: '1000000' }
+  await page.route('**/keys/import-limits', (route) => route.fulfill({ json }))
+  const { dialog, choose } = await openImport(page, 'parts/')
+  await choose('parts.json', JSON.stringify(wanted))
+  const apply = dialog.getByRole('button', { name: 'Apply 130 changes' })
+  expect(await apply.getAttribute('aria-disabled')).toBe('true')
+  await dialog.getByLabel('Apply in parts').check()
+  await apply.click()
+  await page.getByText('Imported 130 changes.').waitFor()
+  expect(await stored('parts')).toEqual(wanted)
+})
+
 test('an import asks for an ambiguous format and for a YAML document', async () => {
   const options = { viewport: { width: 360, height: 700 } }
   await using visitor = await visit(browser, `${served.url}/#/keys`, options)

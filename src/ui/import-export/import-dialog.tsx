@@ -54,7 +54,10 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
   // After a failure, new fields start a new preview of what is left.
   const { running, failure, start } = useImport(reason.server, () => setFields({ ...fields }))
   const count = preview?.changes.length ?? 0
-  const isReady = count > 0 && running === undefined
+  // Consent to an import in parts holds only for the preview that it was given for.
+  const [consented, setConsented] = useState<Preview>()
+  const isAllowed = !preview?.needsConsent || consented === preview
+  const isReady = count > 0 && running === undefined && isAllowed
   const waiting = request && problem === undefined ? 'Comparing…' : undefined
   const progress = running && `Importing… ${formatCount(running.applied)} of ${formatCount(count)}`
   return (
@@ -76,6 +79,13 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
         )}
         <p role="status">{progress ?? summary ?? waiting}</p>
         {preview !== undefined && <ImportPreview preview={preview} />}
+        {preview?.needsConsent && running === undefined && (
+          <CheckField
+            label="Apply in parts, although services will see a mix of old and new values"
+            checked={isAllowed}
+            onChange={(checked) => setConsented(checked ? preview : undefined)}
+          />
+        )}
         <div class="actions">
           <ReasonField reason={reason} />
           <button type="button" onClick={running?.stop ?? closeDialog}>

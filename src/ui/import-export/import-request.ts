@@ -38,6 +38,7 @@ export interface Preview extends ImportPlan, Pick<ApplyOptions, 'atomicLimits' |
   readonly prefix: Bytes | undefined
   readonly warnings: readonly string[]
   readonly isAtomic: boolean
+  readonly needsConsent?: boolean
 }
 
 const limits = defaultTransactionLimits
