@@ -76,8 +76,8 @@ export const transferCommands = [
     details:
       'Also reads the output of etcdctl get -w json and consul kv export. ' +
       'Nested names are joined with "/". The whole ' +
-      'file is checked first, and unchanged keys are not rewritten. Uses one transaction if the ' +
-      'changes fit, and warns beforehand if they do not.',
+      'file is checked first, and unchanged keys are not rewritten. The changes go in one ' +
+      'revision. If they do not fit, only an import that just adds keys continues in parts.',
     operands: [['<file>', 'File name, or - for standard input', 'not-empty']],
     flags: [
       flag('--prefix <text>', "Folder for the file's keys; replaces the prefix of an export"),
@@ -94,6 +94,7 @@ export const transferCommands = [
         'Escape the quoted text of a .env file, for services that expand references',
       ),
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
+      flag('--no-atomic', 'Change or delete keys in several revisions if one cannot hold them all'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       resultJsonFlag,
       showSecretsFlag,

@@ -200,7 +200,7 @@ class ImportRun {
     return changes.length
   }
 
-  /** Returns the limits of `Keys.Import` if the plan needs it and fits. Warns if it does not fit. */
+  /** Returns the limits of `Keys.Import` if the plan needs it and fits. */
   async #atomicLimits(
     store: TransferStore,
     plan: ImportPlan,
@@ -208,16 +208,22 @@ class ImportRun {
   ): Promise<TransactionLimits | undefined> {
     const atomicity = await readAtomicity(store, plan, prefix)
     if (atomicity.isAtomic) return atomicity.atomicLimits
+    if (this.#flags['no-atomic']) return undefined
     const { changes, batches } = plan
     const atomic = atomicity.exceeded
     const { maxOperations, maxBytes } = this.#limits
-    this.#warn(
+    const problem =
       `this import is not atomic: ${counted(changes.length, 'change')} need ${batches.length} transactions ` +
-        `of at most ${counted(maxOperations, 'operation')} and ${maxBytes} bytes` +
-        (atomic
-          ? `; one revision holds up to ${atomic.maxOperations} changes and ${atomic.maxBytes} bytes`
-          : ''),
-    )
+      `of at most ${counted(maxOperations, 'operation')} and ${maxBytes} bytes` +
+      (atomic
+        ? `; one revision holds up to ${atomic.maxOperations} changes and ${atomic.maxBytes} bytes`
+        : '')
+    if (atomicity.needsConsent) {
+      throw new ImportError(
+        `${problem}\nnothing was imported, because services would see a mix of old and new values; to accept that, add --no-atomic`,
+      )
+    }
+    this.#warn(problem)
     return undefined
   }
 

@@ -140,6 +140,24 @@ test('warns before it uses several transactions, and shows progress on a termina
   expect((await run('export  --all', '', true)).err).toContain('exporting: 130 keys')
 })
 
+test.each([
+  ['changes', 'a/K0', ''],
+  ['deletes', 'a/old', ' --prune'],
+])('an import in parts that %s a stored key needs --no-atomic', async (_, key, flags) => {
+  const { run, put, values } = await start({ maxRequestBytes: 200_000 })
+  await put(key, 'old')
+  const file = ['K0', 'K1', 'K2'].map((name) => `${name}=${'x'.repeat(90_000)}`).join('\n')
+  const line = `import - --format env --prefix a/ --max-request-bytes 200000${flags}`
+  const rejected = { code: 1, out: '', err: expect.stringContaining('add --no-atomic') }
+  expect(await run(line, file)).toEqual(rejected)
+  expect(await run(`${line} --dry-run`, file)).toEqual(rejected)
+  expect(await values()).toEqual({ [key]: 'old' })
+  expect(await run(`${line} --no-atomic`, file)).toMatchObject({ code: 0, err: '' })
+  expect(Object.keys(await values())).toEqual(['a/K0', 'a/K1', 'a/K2'])
+  // Unchanged keys do not count, so an interrupted load can be finished.
+  expect((await run(line, `${file}\n${file.replaceAll('K', 'L')}`)).code).toBe(0)
+})
+
 test('applies a large import in one revision, and keeps the limit of a transaction', async () => {
   const { store, run, put, stored } = await start()
   await store.leaseGrant({ id: 7n, ttl: 100 })
