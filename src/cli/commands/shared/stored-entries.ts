@@ -1,1 +1,0 @@
-export * from '../../../client/stored-entries.js'
