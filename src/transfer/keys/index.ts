@@ -23,7 +23,7 @@ export {
   toObject,
 } from './key-tree.js'
 export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
-export { belongsTo, emptyPrefixWarning, layerSettings } from './layers.js'
+export { belongsTo, layerSettings } from './layers.js'
 export { propertyName } from './property-name.js'
 export { ExpansionError } from './reference-problems.js'
 export { escapeDollars, withFieldNamesOf } from './reference-syntax.js'

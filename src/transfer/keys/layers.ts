@@ -13,11 +13,6 @@ export function belongsTo(key: string, prefix: string, prefixes: readonly string
   return !prefixes.some((other) => other.length > prefix.length && key.startsWith(other))
 }
 
-export function emptyPrefixWarning(prefixes: readonly (string | Uint8Array)[]): string | undefined {
-  if (prefixes.length === 1 || prefixes.every(({ length }) => length > 0)) return undefined
-  return 'one of the prefixes is "", which includes every key in the cluster; check for an unset variable'
-}
-
 /** Merges folders and objects deeply. For any other value, the later layer wins. */
 export function layerSettings<T>(layers: readonly KeyTree<T>[], fieldsOf: FieldsOf<T>): KeyTree<T> {
   const merge = (base: KeyTree<T>, override: KeyTree<T>, depth: number): KeyTree<T> => {
