@@ -314,6 +314,21 @@ describe('actions on a folder', () => {
     expect(await stored(served)).toEqual(before)
   })
 
+  test('a Copy that prunes most of the destination needs a confirmation', async () => {
+    const old = Object.fromEntries([...'abcdef'].map((name) => [`live/${name}`, '']))
+    await using served = await serveKeys({ ...old, 'test/port': '80' })
+    await using visitor = await visit(browser, `${served.url}/#/keys/test/`)
+    const { page } = visitor
+    const dialog = await open(page, 'Copy', 'live')
+    await dialog.getByLabel('Prune:').check()
+    const apply = button(page, 'Copy 1 key and delete 6')
+    expect(await apply.isDisabled()).toBe(true)
+    await dialog.getByLabel('Prune anyway').check()
+    await apply.click()
+    await page.getByText('Copied 7 changes').waitFor()
+    expect(await stored(served)).toEqual({ 'live/port': '80', 'test/port': '80' })
+  })
+
   test('Rename overwrites only what was confirmed, and its Undo keeps a later change', async () => {
     await using served = await serveKeys({
       'password/a': 'hush1',
