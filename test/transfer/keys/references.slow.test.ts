@@ -266,3 +266,13 @@ test.each([
   const { out } = await cli(`export ${root}file/ ${root}secrets/ --format env --expand`)
   expect(out).toContain("DB_URL='pg://app:hunter2@db/${x}'\n")
 })
+
+test('import names quoted text, and its remedy keeps that from being expanded', async () => {
+  const { root } = await setUp()
+  const line = `import - --format env --prefix ${root}file/`
+  const file = "HINT='Set ${DB_PASSWORD}'\n"
+  expect((await cli(line, file)).err).toMatch(/file\/HINT".*import --expand/)
+  expect(await cli(`${line} --expand`, file)).toMatchObject({ code: 0, err: '' })
+  const { out } = await cli(`export ${root}file/ ${root}secrets/ --format env --expand`)
+  expect(out).toContain(file)
+})
