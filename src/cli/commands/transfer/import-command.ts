@@ -102,8 +102,7 @@ class ImportRun {
     if (this.#flags['exit-code'] && !this.#flags['dry-run']) {
       throw configurationError('--exit-code needs --dry-run')
     }
-    const { prefix, prune, force } = this.#flags
-    if (force && !prune) throw configurationError('--force needs --prune')
+    const { prefix, prune } = this.#flags
     if (prefix !== undefined) rejectWidePrefixes(command, [prefix], prune ? 'delete' : 'read')
     // An unset shell variable must not turn validation off.
     if (this.#flags.schema === '') throw configurationError('--schema must not be empty')

@@ -121,7 +121,6 @@ test('changes nothing if the file is bad, empty or too large for the server', as
     ['--prune', 'A=1', '--prune needs --prefix'],
     ['--prefix=', 'A=1', 'add --all'],
     ['--prune --prefix /', 'A=1', 'add --all'],
-    ['--prefix a/ --force', 'A=1', '--force needs --prune'],
     ['--max-request-bytes 2000', large, 'line 2: "B" needs a request of'],
     ['--max-txn-ops 1', large, "set --max-request-bytes to the server's limit"],
   ] as const) {
