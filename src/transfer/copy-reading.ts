@@ -80,7 +80,10 @@ async function resolvePair(store: TransferStore, request: PairRequest): Promise<
     throw new CopyError('invalid', 'a name to include or exclude must not be empty')
   let [source, destination] = [namespace + request.source, namespace + request.destination]
   const exists = (probe: Probe) => hasKeys(store, probe, revision)
-  const isKey = request.singleKey || (await namesOneKey(source, [revision], exists))
+  const isKey =
+    request.singleKey ||
+    (await namesOneKey(source, [revision], exists)) ||
+    (await isOnlyMatch(source, exists))
   if (!isKey) {
     source = folderOfBytes(source)
     destination = folderOfBytes(destination)
@@ -97,6 +100,16 @@ async function resolvePair(store: TransferStore, request: PairRequest): Promise<
   const pair = { source, destination, isKey, only, except }
   checkSeparate(pair)
   return pair
+}
+
+/** `hosts[0]` is a prefix by its spelling, but as one it would leave its own key without a name. */
+async function isOnlyMatch(
+  name: ByteString,
+  exists: (probe: Probe) => Promise<boolean>,
+): Promise<boolean> {
+  if (name.endsWith('/') || folderOfBytes(name) !== name) return false
+  const hasOthers = await exists({ name, isKey: false, from: `${name}\0` })
+  return !hasOthers && (await exists({ name, isKey: true }))
 }
 
 function checkSeparate({ source, destination, isKey }: Pair): void {
@@ -122,15 +135,17 @@ function checkSeparate({ source, destination, isKey }: Pair): void {
 interface Probe {
   readonly name: ByteString
   readonly isKey: boolean
+  /** Where to start within a prefix. */
+  readonly from?: ByteString
 }
 
 /** What the user may not read counts as absent: access to `shop/` does not include the key `shop`. */
 async function hasKeys(
   store: TransferStore,
-  { name, isKey }: Probe,
+  { name, isKey, from = name }: Probe,
   at?: number,
 ): Promise<boolean> {
-  const read = isKey ? { key: name } : { key: name, rangeEnd: prefixEnd(name) ?? '\0' }
+  const read = isKey ? { key: name } : { key: from, rangeEnd: prefixEnd(name) ?? '\0' }
   try {
     return (await store.read([read], at)).entries.length > 0
   } catch (error) {

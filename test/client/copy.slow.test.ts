@@ -46,6 +46,13 @@ describe.each(ways)('%s', (way) => {
     expect(entries).toEqual(['a/lock=', 'b/db/host=a', 'b/k=4', 'b/x=1'])
   })
 
+  test('a key that ends in punctuation is one key, unless others start with it', async () => {
+    const client = await view()
+    for (const key of ['a/hosts[0]', 'f_', 'f_x']) await client.put(key, 'v')
+    expect((await client.copy('a/hosts[0]', 'b/')).changes).toMatchObject([{ key: 'b/hosts[0]' }])
+    expect((await client.copy('f_', 'g_')).changes).toMatchObject([{ key: 'g_' }, { key: 'g_x' }])
+  })
+
   test('a failure has a code, and changes nothing', async () => {
     const client = await view()
     const { revision } = await client.diff('a', 'b')
