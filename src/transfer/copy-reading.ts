@@ -13,7 +13,7 @@ export interface PairRequest {
   /** As typed: `shop` means `shop/`, or the key `shop` if only that exists. */
   readonly source: ByteString
   readonly destination: ByteString
-  /** Names relative to both prefixes: `db/` is a folder, and `db` a key or a folder. */
+  /** Names relative to both prefixes: `db` and `db/` both mean the key and the folder. */
   readonly only?: readonly ByteString[] | undefined
   readonly except?: readonly ByteString[] | undefined
   /** Takes `source` as one key, even if a folder has the same name. */
@@ -203,7 +203,8 @@ function select(pair: Pair, { sources, destinations, revision }: Sides): PairCon
   }
 }
 
+/** The key `db` can hold as a JSON object what the other side has in the folder `db/`. */
 function matcherOf(pattern: ByteString): (name: ByteString) => boolean {
-  const folder = folderOfBytes(pattern)
-  return (name) => name === pattern || name.startsWith(folder)
+  const [key, folder] = [pattern.replace(/(?<=.)\/$/s, ''), folderOfBytes(pattern)]
+  return (name) => name === key || name.startsWith(folder)
 }

@@ -53,6 +53,15 @@ describe.each(ways)('%s', (way) => {
     expect((await client.copy('f_', 'g_')).changes).toMatchObject([{ key: 'g_' }, { key: 'g_x' }])
   })
 
+  test('skipping a folder also skips the key of that name', async () => {
+    const client = await view()
+    await client.put('c/db', '{"host":"c"}')
+    await client.put('c/x', '1')
+    const options = { except: ['db/'], prune: true }
+    expect((await client.copy('a', 'c', options)).changes).toEqual([])
+    expect((await client.copy('c', 'a', options)).changes).toEqual([])
+  })
+
   test('a failure has a code, and changes nothing', async () => {
     const client = await view()
     const { revision } = await client.diff('a', 'b')
