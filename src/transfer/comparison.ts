@@ -36,7 +36,7 @@ export async function comparePrefixes(
 ): Promise<Comparison> {
   const contents = await readPair(store, request)
   const { source, destination, revision } = contents
-  if (!contents.hasDestination) throw noKeysError(destination, contents)
+  if (contents.destinationKeys.length === 0) throw noKeysError(destination, contents)
   const { settings, current, skipped } = withoutClientKeys(contents)
   const names = [...new Set([...settings.keys(), ...current.keys()])].sort()
   const differences = names.flatMap((name) => {

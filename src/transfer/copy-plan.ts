@@ -59,7 +59,7 @@ export async function planCopy(store: TransferStore, request: CopyRequest): Prom
     counterpart: source + change.key.slice(destination.length),
   }))
   const risk = wideRisk(request) ?? (mode === 'move' ? overwriteRisk(changes) : imported.forced)
-  const warnings = nestingWarnings(destination, changes, [...current.values()])
+  const warnings = nestingWarnings(destination, changes, contents.destinationKeys)
   if (mode === 'move') {
     for (const [name, before] of settings)
       changes.push({ key: before.key, before, after: undefined, counterpart: destination + name })
@@ -121,10 +121,10 @@ function overwriteRisk(changes: readonly Change[]): string | undefined {
 function nestingWarnings(
   prefix: ByteString,
   changes: readonly Change[],
-  stored: readonly StoredEntry[],
+  stored: readonly ByteString[],
 ): string[] {
   const added = new Set(changes.filter(({ before }) => !before).map(({ key }) => key))
-  const kept = new Set(stored.map(({ key }) => key))
+  const kept = new Set(stored)
   for (const { key, after } of changes) if (after === undefined) kept.delete(key)
   const parentsIn = (parents: ReadonlySet<ByteString>, key: ByteString): ByteString[] =>
     Array.from(key.slice(prefix.length, -1).matchAll(/\//g), ({ index }) =>

@@ -40,8 +40,8 @@ export interface PairContents extends Pair {
   /** The selected entries, including those that belong to clients. */
   readonly sources: Side
   readonly destinations: Side
-  /** Whether the destination has any key, selected or not. */
-  readonly hasDestination: boolean
+  /** Selected or not. */
+  readonly destinationKeys: readonly ByteString[]
   readonly revision: number
 }
 
@@ -198,7 +198,7 @@ function select(pair: Pair, { sources, destinations, revision }: Sides): PairCon
     ...pair,
     sources: new Map([...sources].filter(isSelected)),
     destinations: new Map([...destinations].filter(isSelected)),
-    hasDestination: destinations.size > 0,
+    destinationKeys: Array.from(destinations.values(), ({ key }) => key),
     revision,
   }
 }

@@ -42,3 +42,13 @@ describe.each(['import', 'transact'] as const)('a copy with %s', (request) => {
     expect(outcome).toEqual([expect.any(Number), 'v'])
   })
 })
+
+test('a copy warns of a key above its own, even if that key is not selected', async () => {
+  await using server = await createMetastore()
+  const remote = connectStore(server.endpoints, {})
+  onTestFinished(() => remote.close())
+  for (const key of ['a/db/port', 'b/db']) await server.client.put(key, '{}')
+  const request = { source: 'a', destination: 'b', only: ['db/port'], mode: 'copy' } as const
+  const { warnings } = await planCopy(transferStoreOf(remote), request)
+  expect(warnings).toEqual([expect.stringContaining('"b/db" would be both a key and a folder')])
+})
