@@ -27,6 +27,6 @@ export function unescapedWarnings(unescaped: readonly ByteString[], prefix: Byte
   if (unescaped.length === 0) return []
   const keys = unescaped.map((key) => decodeUtf8(prefix + key) ?? prefix + key)
   const reason =
-    'quoted or escaped text is stored as a reference; if a service expands references, use `metastore import --expand`'
+    'quoted or escaped text is stored as a reference; if a service expands references, add --expand to the import'
   return [describeProblems([{ keys, reason }])]
 }

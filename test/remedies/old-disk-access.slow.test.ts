@@ -47,8 +47,14 @@ async function failedStart(cluster: SimulatedCluster) {
   return cluster.machine('a').failure.message
 }
 
-async function follow(cluster: SimulatedCluster, id: Parameters<typeof remedyIn>[1]) {
-  await recoverAndStart(cluster, 'a', remedyIn(await failedStart(cluster), id).command('recover'))
+const exitRemedies = {
+  'restore-later-writes': (message) => remedyIn(message, 'restore-later-writes'),
+  'give-up-later-writes': (message) => remedyIn(message, 'give-up-later-writes'),
+}
+
+async function follow(cluster: SimulatedCluster, id: keyof typeof exitRemedies) {
+  const remedy = exitRemedies[id](await failedStart(cluster))
+  await recoverAndStart(cluster, 'a', remedy.command('recover'))
   cluster.kill('a', 'power')
   await cluster.start('a')
   expect(await read(cluster, 'a', 'key')).toBe('value')
@@ -107,8 +113,10 @@ describe('a quorum whose disks have a removed user', () => {
       const { hint } = cluster.logs('a', waiting)[0].fields
       cluster.launch('c')
       await cluster.advance(5000)
-      if (id === 'recover-if-all-behind') await recoverInTurn(cluster, 'abc', remedyIn(hint, id))
-      else if (id !== 'c returns') await recoverFrom(cluster, 'abc', remedyIn(hint, id))
+      if (id === 'recover-if-all-behind')
+        await recoverInTurn(cluster, 'abc', remedyIn(hint, 'recover-if-all-behind'))
+      else if (id !== 'c returns')
+        await recoverFrom(cluster, 'abc', remedyIn(hint, 'continue-without-later-writes'))
       for (const name of 'abc') expect(await usersOf(cluster, name)).toEqual(['root'])
     },
   )

@@ -29,7 +29,7 @@ test.each(quoted)('with expand, %s is expanded to %j', async (value, result) => 
 
 test.each(quoted)('without expand, the key of %s is named', async (value) => {
   const { warnings } = await read(value, { format: 'env' })
-  expect(warnings).toEqual([expect.stringMatching(/^"p\/B": .*import --expand/)])
+  expect(warnings).toEqual([expect.stringMatching(/^"p\/B": .*add --expand/)])
 })
 
 test('without expand, the text is stored as it is, also in a file of unknown format', async () => {

@@ -162,8 +162,19 @@ describe('maskSecrets', () => {
 
   // Quadratic work on any of these takes longer than the test's timeout.
   it.each([
-    ...['<password>', '://a:', '--token,', '{token:', 'token=[\n', ' \n', 'eyJ', '"\\'],
-    ...['://a:1/', '--token -a ', '\n# machine a', 'machine a login ', '\nvalue: [\nname: token'],
+    '<password>',
+    '://a:',
+    '--token,',
+    '{token:',
+    'token=[\n',
+    ' \n',
+    'eyJ',
+    '"\\',
+    '://a:1/',
+    '--token -a ',
+    '\n# machine a',
+    'machine a login ',
+    '\nvalue: [\nname: token',
   ])('scans many repeats of %j', (unit) => {
     expect(maskSecrets('a', `token=x\nb ${unit.repeat(300_000 / unit.length)}`)).toMatch(
       /^token=\*{8}\nb/,

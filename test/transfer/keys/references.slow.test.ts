@@ -271,7 +271,7 @@ test('import names quoted text, and its remedy keeps that from being expanded', 
   const { root } = await setUp()
   const line = `import - --format env --prefix ${root}file/`
   const file = "HINT='Set ${DB_PASSWORD}'\n"
-  expect((await cli(line, file)).err).toMatch(/file\/HINT".*import --expand/)
+  expect((await cli(line, file)).err).toMatch(/file\/HINT".*add --expand/)
   expect(await cli(`${line} --expand`, file)).toMatchObject({ code: 0, err: '' })
   const { out } = await cli(`export ${root}file/ ${root}secrets/ --format env --expand`)
   expect(out).toContain(file)
