@@ -5,7 +5,7 @@ import { CopyError } from './copy-error.js'
 import { type PairContents, type PairRequest, readPair } from './copy-reading.js'
 import type { FileEntry } from './file-entry.js'
 import { type Change, planImport } from './import-plan.js'
-import { widePrefixProblem } from './keys/prefix-rule.js'
+import { emptyLevelProblem, widePrefixProblem } from './keys/prefix-rule.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import type { TransferStore } from './transfer-store.js'
 import { quoteKey } from './utf8.js'
@@ -108,8 +108,10 @@ function nothingToCopy({ source, sources }: PairContents, skipped: readonly Byte
 }
 
 function wideRisk({ mode, source, destination }: CopyRequest): string | undefined {
-  if (mode === 'copy') return undefined
-  return widePrefixProblem(mode === 'move' ? source : destination, 'delete')
+  const unset = destination === '/' ? 'the destination is "/"' : emptyLevelProblem(destination)
+  const deletes = mode === 'move' ? source : destination
+  const wide = mode === 'copy' ? undefined : widePrefixProblem(deletes, 'delete')
+  return wide ?? (unset && `${unset}, as from an unset variable`)
 }
 
 function overwriteRisk(changes: readonly Change[]): string | undefined {

@@ -56,7 +56,7 @@ export async function readPair(store: TransferStore, request: PairRequest): Prom
     throw new CopyError(
       'no-keys',
       `${quoteKey(stray)} matches no key under ${quoteKey(pair.source)} or ${quoteKey(pair.destination)}; ` +
-        'name a key or folder without its prefix',
+        'name a key or folder without its prefix, or the start of names up to a separator, such as DB_',
     )
   }
   return select(pair, all)

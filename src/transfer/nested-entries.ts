@@ -37,7 +37,7 @@ class Flattener {
   readonly #arrayBytes = new Allowance(importLimits.bytes, 'bytes of keys and values')
   readonly #typed: boolean
   readonly #quotesAll: boolean
-  /** The lines with a scalar that YAML versions read differently, and the key of the first. */
+  /** The lines with a scalar that may or may not be meant as text, and the key of the first. */
   readonly #ambiguousLines = new Set<number>()
   #ambiguousKey: ByteString | undefined
 
@@ -77,7 +77,7 @@ class Flattener {
     const more = others.length > maxListedLines ? ', …' : ''
     const also = listed && ` (also at ${others.length > 1 ? 'lines' : 'line'} ${listed}${more})`
     throw new ImportError(
-      `${quoteKey(this.#ambiguousKey)} has an unquoted value such as no, on or 0644, which YAML versions read differently; ` +
+      `${quoteKey(this.#ambiguousKey)} has an unquoted value such as no, on, 0644 or +4930123, which may or may not be text; ` +
         `write true, false or a plain decimal number, or put the text in quotes${also}`,
       line,
     )

@@ -26,6 +26,8 @@ const jsonLiteral = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)
 const yaml11Boolean = /^(?:yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/
 /** Octal, binary or with underscores. Leaves out base 60: `12:30` and `22:22` are meant as text. */
 const yaml11Number = /^[-+]?(?:0[0-7_]+|0b[01_]+|[1-9]\d*_[\d_]*(?:\.[\d_]*)?)$/
+/** As a number, it would lose its sign. */
+const phoneNumber = /^\+\d{3,}$/
 const nullSpelling = /^(?:|~|null|Null|NULL)$/
 
 /** With `mark`, locates the tag or anchor of the node at `offset`. */
@@ -192,7 +194,7 @@ function scalarOf(
   }
   if (nullSpelling.test(text)) return { kind: 'null', text, line, column }
   if (jsonLiteral.test(text)) return { kind: 'literal', text, line, column }
-  if (yaml11Boolean.test(text) || yaml11Number.test(text)) {
+  if (yaml11Boolean.test(text) || yaml11Number.test(text) || phoneNumber.test(text)) {
     return { kind: 'string', text, isAmbiguous: true, line, column }
   }
   return { kind: 'string', text, json: jsonSpelling(text), line, column }

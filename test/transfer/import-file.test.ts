@@ -232,13 +232,16 @@ test.each([
 })
 
 describe('a scalar that YAML versions read differently', () => {
-  test.each(['no', 'On', '0644', '1_000', '0b11', '[a, NO]'])('%s is rejected', async (value) => {
-    for (const typed of [undefined, true]) {
-      await expect(read(`a:\n  b: ${value}`, { typed })).rejects.toThrow(
-        /^line 2: "a\/b" has an unquoted .* put the text in quotes$/,
-      )
-    }
-  })
+  test.each(['no', 'On', '0644', '1_000', '0b11', '+4930123', '[a, NO]'])(
+    '%s is rejected',
+    async (value) => {
+      for (const typed of [undefined, true]) {
+        await expect(read(`a:\n  b: ${value}`, { typed })).rejects.toThrow(
+          /^line 2: "a\/b" has an unquoted .* put the text in quotes$/,
+        )
+      }
+    },
+  )
 
   test('is located on every line, and not quoted', async () => {
     const reading = read('pin: 0471\nok: 1\nlist:\n  - off\nb: yes')

@@ -330,7 +330,7 @@ export class LivePrefixes {
     const empty = emptyPrefixes(snapshot, prefixes)
     const absent = required.find((prefix) => empty.some((each) => each.equals(prefix)))
     if (absent !== undefined) {
-      const reason = `the prefix has no keys; if it may be empty, set ${requiredOption} to the other prefixes, or to false`
+      const reason = `the prefix has no keys; check its spelling, or if it may be empty, set ${requiredOption} to the other prefixes, or to false`
       throw new UnreadableValueError(this.#nameOf(absent), snapshot.revision, reason)
     }
     const isBlank = empty.length === prefixes.length

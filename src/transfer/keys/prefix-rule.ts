@@ -25,6 +25,11 @@ export function widePrefixProblem(prefix: string, use: PrefixUse): string | unde
   return prefix === '/' && use === 'delete' ? 'the prefix "/" can select every key' : undefined
 }
 
+/** Returns a problem if keys are to be written under a prefix that looks like `shop/$UNSET/`. */
+export function emptyLevelProblem(prefix: string): string | undefined {
+  return /(?<!:)\/\//.test(prefix) ? 'the prefix has an empty level, "//"' : undefined
+}
+
 /** One key, or all keys that start with `name`. */
 interface Probe {
   readonly name: ByteString

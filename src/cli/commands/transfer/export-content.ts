@@ -134,7 +134,8 @@ export class ExportContent {
     if (absent.length === 0) return
     const list = absent.map((name) => quote(name)).join(', ')
     if (this.isSingleKey) throw new MissingKeysError(`key ${list} not found`)
-    const advice = '; if that is intended, set --required to the other prefixes'
+    const advice =
+      '; check the spelling, or if that is intended, set --required to the other prefixes'
     throw new MissingKeysError(`no keys start with ${list}${absent === empty ? '' : advice}`)
   }
 

@@ -30,6 +30,7 @@ import {
   type TransactionLimits,
   type TransferStore,
 } from '../../../transfer/index.js'
+import { emptyLevelProblem } from '../../../transfer/keys/prefix-rule.js'
 import {
   ChangeCount,
   describeSkipped,
@@ -104,6 +105,8 @@ class ImportRun {
     }
     const { prefix, prune } = this.#flags
     if (prefix !== undefined) rejectWidePrefixes(command, [prefix], prune ? 'delete' : 'read')
+    const gap = this.#flags.all ? undefined : emptyLevelProblem(prefix ?? '')
+    if (gap) throw configurationError(`import: ${gap}; check for an unset variable, or add --all`)
     // An unset shell variable must not turn validation off.
     if (this.#flags.schema === '') throw configurationError('--schema must not be empty')
   }

@@ -114,6 +114,21 @@ test.each(['mv / b/', 'cp a/ / --prune'])('%s, as from an unset variable, fails'
   expect(await values()).toEqual({ 'a/x': '1', '/y': '2' })
 })
 
+test.each(['mv a/ / --yes', 'cp a/ shop// --yes', 'import - --format env --prefix shop//db/'])(
+  '%s writes nothing where a variable is missing',
+  async (line) => {
+    const { run, values } = await start({ 'a/x': '1' })
+    expect((await run(line)).err).toContain('an unset variable')
+    expect(await values()).toEqual({ 'a/x': '1' })
+  },
+)
+
+test('a URL is an ordinary destination', async () => {
+  const { run, values } = await start({ 'a/x': '1' })
+  await run('mv a/ https://shop/ --yes')
+  expect(await values()).toEqual({ 'https://shop/x': '1' })
+})
+
 test('a prune of most keys must be forced', async () => {
   const { run, values } = await start({ 'a/x': '1', ...numbered('b/', 6) })
   const { err } = await run('cp a b --prune --yes')

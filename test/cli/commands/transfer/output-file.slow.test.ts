@@ -159,7 +159,7 @@ test('merges several prefixes as run does', async () => {
     ['several prefixes require --format', 'a/', 'b/'],
     ['several prefixes require --format', 'a/', 'b/', '--format', 'raw'],
     ['no keys start with "b/"', 'b/', '--required', 'b/'],
-    ['no keys start with "b/"; if that is intended', 'a/', 'b/', '--format', 'env'],
+    ['no keys start with "b/"; check the spelling', 'a/', 'b/', '--format', 'env'],
     ['add --all', 'a/', '', '--format', 'env'],
     ['not one of the prefixes', 'a/', '--required', 'b/'],
   ]) {
