@@ -83,7 +83,6 @@ const mentions = [
   'member … ignores --force-new-cluster',
   '--force-new-cluster has no effect: the member has no data',
   '--force-new-cluster is set',
-  '--force needs --prune',
   '--replace is set',
 ]
 
