@@ -146,7 +146,8 @@ describe.concurrent.each(['run', 'run rolling', 'export env', 'config', 'config 
     const urlWith = (password: string) => `pg://app:${password}@db`
 
     async function startFleet() {
-      const app = await setUp()
+      // A prefix without keys would be rejected before its references are.
+      const app = await setUp({ 'secrets/other': '1' })
       const fleet = ['a', 'b'].map((instance) => app.start(name, options, instance))
       const wait = async () => {
         const { code, out, err } = await cli(`instances ${app.report} --wait`)
