@@ -104,10 +104,8 @@ const storedFormats = {
   savedIndex: { name: 'saved index', introducedIn: { 2: second } },
   /** A client's `cacheFile`. It is not in a data directory, and is written in 1, because nothing uses what 2 added. */
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
-  /** The field `earlier` in that file. Earlier releases ignore it, and any other version counts as absent. */
+  /** The field `earlier` in that file, which holds the stable values if it is present. It is no longer written. */
   cacheFallback: { name: 'cache fallback', introducedIn: { 1: '0.9.0' } },
-  /** `CACHEFILE.crash`, which a rolling `client.config` leaves. It holds a rollout record, and so has that version. */
-  crashNote: { name: 'crash note', introducedIn: { 1: '0.10.0' } },
   /** `admin/cluster.json`, which `init` writes. It is not in a data directory. */
   clusterPlan: { name: 'cluster plan', introducedIn: { 1: '0.5.0' } },
   /** `admin/next-cas.key`, which exists during a CA rotation. It is plain PEM, so a later version needs another name. */
@@ -116,10 +114,10 @@ const storedFormats = {
   exportFile: { name: 'export file', introducedIn: { 1: '0.3.0' } },
   /** The value of a leased key that a client writes. Servers do not read it. */
   instanceReport: { name: 'instance report', introducedIn: { 1: '0.7.0', 2: '0.8.0' } },
-  /** A leased key of `run --on-change rolling`. Any other version counts as no verdict. */
-  rolloutVerdict: { name: 'rollout verdict', introducedIn: { 1: '0.8.0' } },
-  /** A key of `run --on-change rolling`. Earlier releases ignore it, and its absence needs no migration. */
-  rolloutRecord: { name: 'rollout record', introducedIn: { 1: '0.9.0' } },
+  /** The field `member` in that report. Earlier releases ignore it, and any other version counts as absent. */
+  fleetMember: { name: 'fleet member', introducedIn: { 1: '0.11.0' } },
+  /** A key of `run --on-change rolling`. Version 1 is converted when it is read, and replaced at the next change. */
+  rolloutRecord: { name: 'rollout record', introducedIn: { 1: '0.9.0', 2: '0.11.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats

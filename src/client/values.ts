@@ -125,6 +125,7 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
     (value) => typeof value === 'boolean' || (typeof value === 'object' && value !== null),
   ],
   minReadyMs: ['a non-negative integer', (value) => isWhole(value, 0)],
+  bakeTimeMs: ['a non-negative integer', (value) => isWhole(value, 0)],
   ready: ['a function', (value) => typeof value === 'function'],
   reason: [
     `a well-formed string of at most ${maxReasonBytes} bytes`,

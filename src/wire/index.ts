@@ -42,5 +42,13 @@ export {
   SharedWatchResponse,
   SharingWatchResponse,
 } from './shared-watch-response.js'
-export { deleteOp, isAtRevision, isCreatedAt, onlyReads, putOp, rangeOp } from './transactions.js'
+export {
+  deleteOp,
+  isAtRevision,
+  isCreatedAt,
+  isUnwrittenSince,
+  onlyReads,
+  putOp,
+  rangeOp,
+} from './transactions.js'
 export { messageWriter, Writer } from './writer.js'

@@ -27,6 +27,15 @@ export function isCreatedAt(key: Buffer, revision: number): Compare {
   return Compare.create({ key, result, target: CompareTarget.CREATE, createRevision: revision })
 }
 
+/** Holds if no key that is in the range now has been written after `revision`. */
+export function isUnwrittenSince(
+  range: Pick<Compare, 'key' | 'rangeEnd'>,
+  revision: number,
+): Compare {
+  const result = CompareResult.LESS
+  return Compare.create({ ...range, result, target: CompareTarget.MOD, modRevision: revision + 1 })
+}
+
 export function rangeOp(request: Partial<RangeRequest>): RequestOp {
   return RequestOp.create({ requestRange: RangeRequest.create(request) })
 }

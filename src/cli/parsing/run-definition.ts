@@ -40,6 +40,10 @@ export const runDefinition = {
       '--min-ready <duration>',
       'Time that the program must stay ready before it counts as ready (default: none)',
     ),
+    flag(
+      '--bake-time <duration>',
+      'With rolling, time that the first instance must stay healthy with a change before the others get it (default: 1m)',
+    ),
     flag('--schema <file>', 'JSON Schema that the merged keys must match'),
     flag(
       '--kill-timeout <duration>',

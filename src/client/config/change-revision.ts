@@ -21,10 +21,10 @@ export function changeRevisionOf(snapshot: PrefixSnapshot): number {
   return snapshot.changedAt ?? lastPutOf(stateOf(snapshot))
 }
 
-/** The warning for earlier values that an instance cannot return to. */
-export function unusableFallbackWarning(snapshot: PrefixSnapshot, error: unknown): string {
+/** The warning for stable, cached or proposed values that an instance rejects. */
+export function unusableValuesWarning(snapshot: PrefixSnapshot, error: unknown): string {
   const source = snapshot.fromCache ? 'the cache file' : `revision ${changeRevisionOf(snapshot)}`
-  return `${source} cannot serve as a fallback: ${messageOf(error)}`
+  return `cannot use ${source}: ${messageOf(error)}`
 }
 
 /** Without keys, it returns the revision of the read. */
@@ -33,7 +33,7 @@ export function lastPutOf({ revision, marks }: SettingsState): number {
 }
 
 /** Whether keys of an earlier state have been deleted after the given revision. */
-export function hasShrunkSince(
+function hasShrunkSince(
   revision: number,
   state: SettingsState,
   earlier: SettingsState | undefined,

@@ -1,43 +1,37 @@
 import { warn } from '../listeners.js'
 import { type Identity, newIdentity } from '../rollout/reporter.js'
-import { type NoteStorage, noteFileBeside } from './crash-note.js'
 import { type CacheStorage, cacheFileAt } from './snapshot-cache.js'
 
 /** The process around a configuration, so that a simulation can replace it. */
 export interface ConfigHost {
   cacheAt(cacheFile: string): CacheStorage
-  noteBeside(cacheFile: string): NoteStorage
   newIdentity(): Identity
   warn(message: string): void
   /** The code with which the process would exit now. */
   exitCode(): number
   /** Calls `listener` whenever the process has run out of work, until the result is called. */
   onIdle(listener: (code: number) => void): () => void
-  /** The same for an exit, other than by a signal. */
-  onExit(listener: (code: number) => void): () => void
 }
 
 export const processHost: ConfigHost = {
   cacheAt: cacheFileAt,
-  noteBeside: noteFileBeside,
   newIdentity,
   warn,
   exitCode: () => Number(process.exitCode ?? 0),
-  onIdle: subscriberTo('beforeExit'),
-  onExit: subscriberTo('exit'),
+  onIdle: idleSubscriber(),
 }
 
 /** All configurations share one listener, because Node warns of more than ten. */
-function subscriberTo(event: 'beforeExit' | 'exit'): ConfigHost['onExit'] {
+function idleSubscriber(): ConfigHost['onIdle'] {
   const listeners = new Set<(code: number) => void>()
   const announce = (code: number): void => {
     for (const listener of [...listeners]) listener(Number(code))
   }
   return (listener) => {
-    if (listeners.size === 0) process.on(event, announce)
+    if (listeners.size === 0) process.on('beforeExit', announce)
     listeners.add(listener)
     return () => {
-      if (listeners.delete(listener) && listeners.size === 0) process.off(event, announce)
+      if (listeners.delete(listener) && listeners.size === 0) process.off('beforeExit', announce)
     }
   }
 }

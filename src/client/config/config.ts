@@ -11,7 +11,7 @@ import { type Identity, objectionOf, Reporter } from '../rollout/reporter.js'
 import { type StandardSchema, type Validator, validatorOf } from '../schema.js'
 import { checkOptions, textBytes, UnreadableValueError } from '../values.js'
 import { ChangeAttempt } from './change-attempt.js'
-import { changeRevisionOf, unusableFallbackWarning } from './change-revision.js'
+import { changeRevisionOf } from './change-revision.js'
 import { type ConfigHost, processHost } from './config-host.js'
 import { frozenCopy, mergeSettings, type Setting, settingsOf } from './config-tree.js'
 import { expandedSettings } from './expanded-settings.js'
@@ -44,9 +44,9 @@ export interface ConfigOptions<Value = any> extends LiveOptions {
    */
   readonly report?: string | undefined
   /**
-   * Makes the instances that share `report` and the prefixes take a change in turns, one first and
-   * then a quarter at a time. A failed listener, a failing `ready` or a crash rejects it, and
-   * `value` returns to the last good object. Needs `report`.
+   * Makes the instances that share `report` and the prefixes try a change on one of them first,
+   * and then take it a quarter at a time. A failed listener, a failing `ready` or a crash halts it,
+   * and `value` returns to the stable object. Needs `report`.
    */
   readonly rolling?: boolean | RollingConfigOptions<Value> | undefined
   /**
@@ -89,7 +89,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   /** What a report says in place of a schema's messages. */
   readonly #objections = new WeakMap<Error, Objection>()
   #current: Validated<Value> | undefined
-  /** Becomes current together with its revision, or in this instance's turn. */
+  /** Becomes current together with its revision, or once this instance is admitted. */
   #staged: Validated<Value> | undefined
   #revision = 0
   #expands = false
@@ -143,7 +143,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     const stored = prefixes.map((each) => context.keys.encode(each))
     const place = placeOf(context, options.report, stored, host)
     const reporter = place?.reporter
-    const rolling = turns && place && config.#rollingOf(turns, place, cacheFile, host)
+    const rolling = turns && place && config.#rollingOf(turns, place, host)
     config.#reporter = reporter
     config.#rolling = rolling
     let removeFarewell: (() => void) | undefined
@@ -158,19 +158,20 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       nameOf: (key) => context.keys.decode(key),
       accept: async (snapshot) => {
         config.#staged = await config.#validated(snapshot, config.#staged)
-        rolling?.offer(config.#staged)
+        rolling?.follower.offer({ snapshot, values: config.#staged })
       },
-      standIns: async () => (await rolling?.standIns()) ?? [],
+      standIn: async () => rolling?.follower.standIn(),
       reporter,
       awaitsVerdict: true,
       onCurrent: (snapshot, live) => {
         reporter?.accept(snapshot)
-        if (rolling) config.#updateRevision()
-        else config.#follow(snapshot, live)
+        if (rolling === undefined) return config.#follow(snapshot, live)
+        config.#updateRevision()
+        rolling.follower.refresh()
       },
       onRejected: (error, snapshot) => {
         reporter?.reject(snapshot, config.#objectionTo(error))
-        rolling?.withdraw()
+        rolling?.follower.refresh()
         report(config, explain(error))
       },
       onError: (error) => report(config, explain(error)),
@@ -178,16 +179,19 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       onClose: (reason) => {
         closedBy = reason ?? new MetastoreError('client-closed')
         config.stopped()
-        void Promise.all([rolling?.close(), reporter?.close()]).then(removeFarewell)
+        void (rolling ?? reporter)?.close().then(removeFarewell)
       },
     })
     config.#live = await processRef.during(opening).catch((error: unknown) => {
       throw signal?.aborted ? error : explain(error)
     })
+    // An instance whose lease is only revoked would count as lost.
+    if (reporter && closedBy === undefined)
+      removeFarewell = closing?.addFarewell(() => config.close())
     if (rolling === undefined) return config
-    // An attempt whose lease is only revoked would count as a crash.
-    if (closedBy === undefined) removeFarewell = closing?.addFarewell(() => config.close())
-    await processRef.during(rolling.start(config.#live))
+    await processRef.during(rolling.start(config.#live)).catch((error: unknown) => {
+      closedBy ??= error
+    })
     if (closedBy === undefined) return config
     await config.close()
     throw closedBy
@@ -227,7 +231,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     const { processRef } = this.#context.connection
     await this.#live?.close()
     if (this.#reporter === undefined) return
-    await processRef.during(Promise.all([this.#rolling?.close(), this.#reporter.close()]))
+    await processRef.during((this.#rolling ?? this.#reporter).close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -235,9 +239,8 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
   }
 
   #rollingOf(
-    { minReadyMs, ready }: RollingConfigOptions<Value>,
+    options: RollingConfigOptions<Value>,
     place: Place,
-    cacheFile: string | undefined,
     host: ConfigHost,
   ): RollingConfig<Validated<Value>, Value> {
     const { calls, clock } = this.#context.connection
@@ -247,15 +250,9 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       calls,
       clock,
       host,
-      cacheFile,
-      minReadyMs,
-      ready,
+      ...options,
       isSame: (a, b) => isDeepStrictEqual(a.input, b.input),
-      fallbackOf: (snapshot) =>
-        this.#validated(snapshot, this.#staged).catch((error: unknown) => {
-          host.warn(unusableFallbackWarning(snapshot, error))
-          return undefined
-        }),
+      valuesOf: (snapshot) => this.#validated(snapshot, this.#staged),
       value: () => this.value,
       publish: (next, onVerdict) => {
         const previous = this.#current

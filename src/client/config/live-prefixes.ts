@@ -64,8 +64,8 @@ export interface LivePrefixesOptions {
    * reject the snapshot, which then is not cached.
    */
   accept(snapshot: PrefixSnapshot): unknown
-  /** Returns snapshots to start with if the stored one is rejected, and the cache cannot serve. */
-  standIns?(): Promise<readonly PrefixSnapshot[]>
+  /** Returns a snapshot to start with if the stored one is rejected, and the cache cannot serve. */
+  standIn?(): Promise<PrefixSnapshot | undefined>
   /** Called when a snapshot has been accepted, or found unchanged at another revision. */
   onCurrent?(snapshot: PrefixSnapshot, live: LivePrefixes): void
   /** Called when the last accepted snapshot stays in use instead of a newer one. */
@@ -91,8 +91,6 @@ export class LivePrefixes {
   readonly #cached: Promise<PrefixSnapshot | undefined> | undefined
   #accepted: PrefixSnapshot | undefined
   #lastGood: PrefixSnapshot | undefined
-  /** What the cache holds besides, in case `#lastGood` fails after all. */
-  #earlier: PrefixSnapshot | undefined
   /** After a load, the same contents may have the revisions of another history. */
   #hasLoadedSinceSave = false
   /** Set while the newest snapshot is one that was rejected. */
@@ -110,7 +108,6 @@ export class LivePrefixes {
     this.#provisional = this.#cache && new ProvisionalCache(this.#cache, options.clock)
     this.#cached = this.#cache?.read().then((snapshot) => {
       this.#lastGood = snapshot
-      this.#earlier = snapshot?.earlier
       return snapshot
     })
   }
@@ -144,9 +141,9 @@ export class LivePrefixes {
     return this.#rejected?.error
   }
 
-  /** What was last kept, or else read from the cache file, newest first. `accept` may not have seen it. */
-  get kept(): PrefixSnapshot[] {
-    return [this.#lastGood, this.#earlier].flatMap((each) => each ?? [])
+  /** What was last kept, or else read from the cache file. `accept` may not have seen it. */
+  get kept(): PrefixSnapshot | undefined {
+    return this.#lastGood
   }
 
   /** Returns the last accepted snapshot if it has the same contents, or else this one. */
@@ -174,20 +171,14 @@ export class LivePrefixes {
 
   /** Caches a snapshot, without reporting that the service uses it. */
   keep(snapshot: PrefixSnapshot): void {
-    this.keepBoth(snapshot, isSame(snapshot, this.#lastGood) ? this.#earlier : undefined)
-  }
-
-  /** Also caches what to return to if the snapshot fails after all. */
-  keepBoth(snapshot: PrefixSnapshot, earlier: PrefixSnapshot | undefined): void {
     const newest = this.newest(snapshot)
     const wasProvisional = this.#provisional?.clear()
-    const isNew = !isSame(newest, this.#lastGood) || !isSame(earlier, this.#earlier)
+    const isNew = this.#lastGood === undefined || !hasSameContents(newest, this.#lastGood)
     const isStale = wasProvisional || this.#hasLoadedSinceSave || this.#cache?.hasFailed
     this.#lastGood = newest
-    this.#earlier = earlier
     if (!isNew && (newest.fromCache || !isStale)) return
     this.#hasLoadedSinceSave = false
-    this.#cache?.save({ ...newest, earlier })
+    this.#cache?.save(newest)
   }
 
   /** Resolves once the cache file is written. Idempotent. */
@@ -324,16 +315,22 @@ export class LivePrefixes {
     this.#options.onCurrent?.(snapshot, this)
   }
 
-  /** @throws if the snapshot must not be used */
-  async #accept(snapshot: PrefixSnapshot, previous?: PrefixSnapshot): Promise<void> {
-    const { prefixes, required = [], requiredOption = 'required', keepsLastKeys } = this.#options
+  /** @throws UnreadableValueError if a required prefix has no keys */
+  requireKeys(snapshot: PrefixSnapshot): void {
+    const { prefixes, required = [], requiredOption = 'required' } = this.#options
     const empty = emptyPrefixes(snapshot, prefixes)
     const absent = required.find((prefix) => empty.some((each) => each.equals(prefix)))
     if (absent !== undefined) {
       const reason = `the prefix has no keys; check its spelling, or if it may be empty, set ${requiredOption} to the other prefixes, or to false`
       throw new UnreadableValueError(this.#nameOf(absent), snapshot.revision, reason)
     }
-    const isBlank = empty.length === prefixes.length
+  }
+
+  /** @throws if the snapshot must not be used */
+  async #accept(snapshot: PrefixSnapshot, previous?: PrefixSnapshot): Promise<void> {
+    const { prefixes, keepsLastKeys } = this.#options
+    this.requireKeys(snapshot)
+    const isBlank = emptyPrefixes(snapshot, prefixes).length === prefixes.length
     if (keepsLastKeys && isBlank && this.#emptied(snapshot, previous).length > 0) {
       throw new Error(`no keys under ${this.#list(prefixes)}`)
     }
@@ -383,17 +380,16 @@ export class LivePrefixes {
 
   async #useStandIn(): Promise<boolean> {
     if (this.#closed.aborted) return false
-    for (const snapshot of (await this.#options.standIns?.()) ?? []) {
-      try {
-        await this.#accept(snapshot)
-      } catch {
-        continue
-      }
-      this.#accepted = snapshot
-      this.#options.onCurrent?.(snapshot, this)
-      return true
+    const snapshot = await this.#options.standIn?.()
+    if (snapshot === undefined) return false
+    try {
+      await this.#accept(snapshot)
+    } catch {
+      return false
     }
-    return false
+    this.#accepted = snapshot
+    this.#options.onCurrent?.(snapshot, this)
+    return true
   }
 
   #stop(reason: unknown): void {
@@ -409,8 +405,4 @@ export class LivePrefixes {
     this.#inSync = inSync
     this.#options.onSync?.(inSync)
   }
-}
-
-function isSame(a: PrefixSnapshot | undefined, b: PrefixSnapshot | undefined): boolean {
-  return a === b || (a !== undefined && b !== undefined && hasSameContents(a, b))
 }

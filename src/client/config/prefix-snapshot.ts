@@ -12,8 +12,8 @@ export interface PrefixEntry {
 /** The keys of several prefixes at one revision. */
 export interface PrefixSnapshot {
   readonly revision: number
-  /** The revision of the last put or deletion in the prefixes, if it is known. A rollout may correct it. */
-  changedAt?: number | undefined
+  /** The revision of the last put or deletion in the prefixes, if it is known. */
+  readonly changedAt?: number | undefined
   readonly fromCache: boolean
   /** One layer per prefix, each sorted by key. */
   readonly layers: readonly (readonly PrefixEntry[])[]

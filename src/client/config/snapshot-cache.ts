@@ -22,12 +22,8 @@ interface CachedKeys {
 
 interface CachedData extends CachedKeys {
   readonly prefixes: readonly string[]
+  /** The stable keys, in a file whose other keys were still on trial. */
   readonly earlier?: (CachedKeys & { readonly format: number }) | undefined
-}
-
-export interface CachedSnapshot extends PrefixSnapshot {
-  /** What to return to if this one fails after all. */
-  readonly earlier?: PrefixSnapshot | undefined
 }
 
 /** Where a cache keeps its text. */
@@ -60,7 +56,7 @@ export class SnapshotCache {
   readonly #storage: CacheStorage
   readonly #prefixes: readonly string[]
   readonly #onError: (error: Error) => void
-  #pending: CachedSnapshot | undefined
+  #pending: PrefixSnapshot | undefined
   #writing: Promise<void> | undefined
   #hasFailed = false
 
@@ -75,7 +71,7 @@ export class SnapshotCache {
     return this.#hasFailed
   }
 
-  async read(): Promise<CachedSnapshot | undefined> {
+  async read(): Promise<PrefixSnapshot | undefined> {
     try {
       const text = await this.#storage.read()
       return text === undefined ? undefined : decode(text, this.#prefixes)
@@ -90,7 +86,7 @@ export class SnapshotCache {
   }
 
   /** Saves in the background. Of the snapshots that arrive during a write, only the last is saved. */
-  save(snapshot: CachedSnapshot): void {
+  save(snapshot: PrefixSnapshot): void {
     this.#pending = snapshot
     this.#writing ??= this.#writePending()
   }
@@ -137,9 +133,8 @@ async function readCacheText(path: string): Promise<string | undefined> {
   }
 }
 
-function encode(snapshot: CachedSnapshot, prefixes: readonly string[]): string {
-  const earlier = snapshot.earlier && { format: earlierFormat, ...encodeKeys(snapshot.earlier) }
-  const data: CachedData = { prefixes, ...encodeKeys(snapshot), earlier }
+function encode(snapshot: PrefixSnapshot, prefixes: readonly string[]): string {
+  const data: CachedData = { prefixes, ...encodeKeys(snapshot) }
   const text = JSON.stringify(data)
   return `{"format":1,"sha256":"${digestOf(text)}","data":${text}}\n`
 }
@@ -159,7 +154,7 @@ function encodeKeys({ revision, layers }: PrefixSnapshot): CachedKeys {
   }
 }
 
-function decode(text: string, prefixes: readonly string[]): CachedSnapshot {
+function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
   let file: { format?: unknown; sha256?: unknown; data?: CachedData } | null = null
   try {
     file = JSON.parse(text)
@@ -174,8 +169,7 @@ function decode(text: string, prefixes: readonly string[]): CachedSnapshot {
   if (JSON.stringify(data.prefixes) !== JSON.stringify(prefixes)) {
     throw new Error(`it belongs to another prefix (${quote(data.prefixes.join(', '))})`)
   }
-  const earlier = data.earlier?.format === earlierFormat ? decodeKeys(data.earlier) : undefined
-  return earlier ? { ...decodeKeys(data), earlier } : decodeKeys(data)
+  return decodeKeys(data.earlier?.format === earlierFormat ? data.earlier : data)
 }
 
 function decodeKeys(data: CachedKeys): PrefixSnapshot {

@@ -1,272 +1,176 @@
-// Follows the health of one start of a program, and finds out whether a lapse is the fault of its values.
-
-import { CancelSource } from '../../base/async/cancel-signal.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
-import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
-import type { Mark } from './fleet-keys.js'
-import { keepProbing } from './health.js'
-import type { ProbeError } from './readiness.js'
-import type { Rollout } from './rollout.js'
-import type { Cause } from './state/rollout-machine.js'
+import { describeFailure, type ProbeError, readinessOf } from './readiness.js'
+import { type Health, isServing } from './state/member-status.js'
 
-/** For this long after a start, or after an outage, a failure is held against the values. */
-const probationMs = 60_000
-/** This many failed probes in a row are a lapse. */
-const lapseFailures = 2
-/** A lapse is sustained if a probe fails that began this long after the first. */
-const sustainedMs = 5000
-const lookPauseMs = 1000
-const lapseReason = 'the program became unhealthy within a minute of its start'
+export const defaultBakeMs = 60_000
+const healthyPauseMs = 2000
+const failingPauseMs = 1000
+/** A program is down once two or more probes have failed in a row for this long. */
+const lapseMs = 5000
+/** What is added to twice a usual duration, before a probe or a start counts as too slow. */
+const slackMs = 5000
 
-export interface CheckupOptions {
+export interface HealthRules {
   readonly clock: Clock
-  readonly rollout: Rollout
-  readonly probe: ((signal: AbortSignal) => Promise<void>) | undefined
-  /** How long a program may take to become ready, which it gets again after an outage. */
-  readonly patienceMs: number
-  source(): PrefixSnapshot
-  /** Whether the values have yet to prove themselves, and there are others to return to. */
-  isUnproven(): boolean
-  /** Whether a return to other values could clear these. If not, only a known outage excuses a failure. */
-  mayRetreat(): boolean
-  /** A lapse has begun on trial. */
-  onLapse(error: ProbeError): void
-  onRecovered(): void
-  /** The probes fail with the last good values too. */
-  onOutage(): void
-  /** The program must leave these values. Unless they are to blame, it is the only one that does. */
-  onFailure(cause: Exclude<Cause, 'outage' | 'pending'>, reason: string): void
-  /** The program is ready, and has stayed healthy for its minute. */
-  onProven(): void
+  /** What a reason calls the probe. */
+  readonly probeName?: string | undefined
+  readonly timeoutMs?: number | undefined
+  readonly minReadyMs?: number | undefined
+  readonly bakeMs?: number | undefined
+  readonly report: (message: string) => void
 }
 
+export interface CheckupOptions extends HealthRules {
+  readonly probe: ((signal: AbortSignal) => Promise<void>) | undefined
+  /** Whether a program that is ready still needs probes. */
+  isWatched(): boolean
+  /** The health or the remaining bake time may have changed. */
+  onChange(): void
+}
+
+/** The health of one start of a program. */
 export class Checkup {
   readonly #options: CheckupOptions
-  readonly #startedMs: number
-  /** `due` is past the minute, but waits for a probe to pass, since unhealthy values must not be proven. */
-  #probation: Timer | 'due' | undefined
-  #probing: CancelSource | undefined
-  #judging: CancelSource | undefined
-  #mark: { readonly name: Mark; readonly source: CancelSource } | undefined
-  #isReady = false
-  #isQueued = false
-  #isClosed = false
-  #isOutage = false
-  /** The failed probes in a row. It is undefined before the first result, and while none are run. */
-  #failures: number | undefined
-  /** When the last two failed probes began. */
-  #failedAtMs: { readonly last: number; readonly previous: number }
+  readonly #ended = new AbortController()
+  #status:
+    | { readonly health: 'starting' | 'proven' }
+    | { readonly health: 'ready'; readonly sinceMs: number }
+    | { readonly health: 'down'; readonly reason: string } = { health: 'starting' }
+  /** How long the last successful probe took. */
   #probeMs = 0
-  #passedAfterMs: number | undefined
-  /** Why the start is overdue. */
-  #overdue: string | undefined
+  #startMs: number | undefined
+  #isSlow = false
+  /** When the probes of a program that has been ready began to fail. */
+  #failingSinceMs: number | undefined
+  #slowTimer: Timer | undefined
 
   constructor(options: CheckupOptions) {
     this.#options = options
-    this.#startedMs = options.clock.nowMs()
-    this.#failedAtMs = { last: this.#startedMs, previous: this.#startedMs }
-    this.#beginProbation()
   }
 
-  get ageMs(): number {
-    return this.#options.clock.nowMs() - this.#startedMs
+  get health(): Health {
+    return this.#status.health
   }
 
-  /** The age at which a probe first succeeded. */
-  get passedAfterMs(): number | undefined {
-    return this.#passedAfterMs
+  /** Whether it serves, and its last probe has passed. */
+  get isHealthy(): boolean {
+    return isServing(this) && this.#failingSinceMs === undefined
   }
 
-  get isOnProbation(): boolean {
-    return this.#probation !== undefined
+  /** Why the program is down. It quotes no value. */
+  get problem(): string | undefined {
+    return this.#status.health === 'down' ? this.#status.reason : undefined
   }
 
-  /** Whether a failure can still be held against the values. */
-  get isOnTrial(): boolean {
-    return this.isOnProbation && !this.#isClosed && this.#options.isUnproven()
+  /** How long the program took to pass its first probe. */
+  get startMs(): number | undefined {
+    return this.#startMs
   }
 
-  /** Whether the program was ready, and is unhealthy on trial. */
-  get hasLapsed(): boolean {
-    return this.#isReady && this.isOnTrial && (this.#failures ?? 0) >= lapseFailures
+  /** Whether that has taken far longer than the time that {@link start} was given. */
+  get isSlow(): boolean {
+    return this.#isSlow
   }
 
-  /** Whether an outage keeps an overdue start running. */
-  get isStalled(): boolean {
-    return this.#isOutage && this.#overdue !== undefined
+  get bakeLeftMs(): number | undefined {
+    const { clock, bakeMs = defaultBakeMs } = this.#options
+    const status = this.#status
+    if (status.health !== 'ready') return undefined
+    return Math.max(0, status.sinceMs + bakeMs - clock.nowMs())
   }
 
-  /**
-   * Whether the program is unhealthy, beyond one failed probe, and no outage explains that.
-   * @param usualMs how long a start may take
-   */
-  looksBad(usualMs: number): boolean {
-    if (this.#isOutage) return false
-    if (this.#passedAfterMs === undefined && !this.#isReady) return this.ageMs >= usualMs
-    return (this.#failures ?? 0) >= lapseFailures
-  }
-
-  /** Runs one probe for the readiness check. */
-  async probe(signal: AbortSignal): Promise<void> {
-    const startMs = this.#options.clock.nowMs()
-    try {
-      await this.#options.probe?.(signal)
-    } catch (error) {
-      this.#probed(startMs, error as ProbeError)
-      throw error
+  /** Call once the program has started. */
+  start(usualMs: number | undefined): void {
+    const { clock, probe, onChange } = this.#options
+    if (probe !== undefined && usualMs !== undefined) {
+      this.#slowTimer = clock.schedule(2 * usualMs + slackMs, () => {
+        this.#isSlow = true
+        onChange()
+      })
     }
-    this.#probed(startMs, undefined)
+    void this.#follow()
   }
 
-  /** Call in a turn, where an outage must be known before the start is overdue or is stopped. */
-  watchStart(): void {
-    if (this.#options.probe) this.#judge(0)
+  /** Records a failure that no probe has found. It does not call `onChange`. */
+  fail(reason: string): void {
+    this.#status = { health: 'down', reason }
   }
 
-  /** The program has not become ready in time. */
-  overdue(reason: string): void {
-    this.#overdue = reason
-    if (this.#isOutage) this.#options.onOutage()
-    else this.#judge(0)
+  /** The program has finished its job. It does not call `onChange`. */
+  finish(): void {
+    this.#status = { health: 'proven' }
+    this.#failingSinceMs = undefined
   }
 
-  ready(): void {
-    if (!this.#isReady) this.#stopJudging()
-    this.#isReady = true
-    this.#update()
-    if (!this.isOnProbation) this.#options.onProven()
+  end(): void {
+    this.#ended.abort()
+    this.#slowTimer?.cancel()
   }
 
-  /** An instance that waits for a turn is a witness, and so tells the fleet of its health. */
-  setQueued(isQueued: boolean): void {
-    this.#isQueued = isQueued
-    this.#update()
-  }
-
-  close(): void {
-    this.#isClosed = true
-    this.#cancelTimer()
-    this.#stopJudging()
-    this.#update()
-  }
-
-  #beginProbation(): void {
-    this.#cancelTimer()
-    this.#probation = this.#options.clock.schedule(probationMs, () => {
-      this.#probation = 'due'
-      const isInDoubt = this.#isOutage || (this.#isReady && Boolean(this.#failures))
-      if (!isInDoubt || !(this.#isReady || this.isOnTrial)) this.#endProbation()
+  async #follow(): Promise<void> {
+    const { clock, probe, report, onChange } = this.#options
+    const { signal } = this.#ended
+    const beganMs = clock.nowMs()
+    const timed = async (): Promise<void> => {
+      await this.#probe(signal)
+      this.#startMs ??= clock.nowMs() - beganMs
+      this.#slowTimer?.cancel()
+    }
+    const onFirstFailure = (reason: string): void => report(`not ready yet: ${reason}`)
+    const readiness = readinessOf({ ...this.#options, probe: probe && timed, onFirstFailure })
+    await readiness(undefined, signal, (reason) => {
+      this.fail(reason)
+      onChange()
     })
+    if (signal.aborted) return
+    if (this.#status.health !== 'proven') this.#status = { health: 'ready', sinceMs: clock.nowMs() }
+    onChange()
+    await this.#watch(signal)
   }
 
-  #endProbation(): void {
-    this.#probation = undefined
-    if (this.#isReady) this.#options.onProven()
-    this.#update()
-  }
-
-  #cancelTimer(): void {
-    if (this.#probation !== 'due') this.#probation?.cancel()
-  }
-
-  #update(): void {
-    const { clock, probe } = this.#options
-    const isNeeded = !this.#isClosed && (this.#isQueued || this.isOnProbation)
-    if (this.#isReady && !isNeeded) {
-      this.#probing?.abort(undefined)
-      this.#probing = undefined
-      this.#failures = undefined
-    } else if (this.#isReady && probe !== undefined && this.#probing === undefined) {
-      this.#probing = new CancelSource()
-      const probeMs = (): number => this.#probeMs
-      void keepProbing({ clock, probe, probeMs, onResult: this.#probed }, this.#probing)
-    }
-    const name = this.#neededMark()
-    if (name === this.#mark?.name) return
-    this.#mark?.source.abort(undefined)
-    this.#mark = name && { name, source: new CancelSource() }
-    if (this.#mark) this.#options.rollout.mark(this.#mark.name, this.#mark.source)
-  }
-
-  #neededMark(): Mark | undefined {
-    const failures = this.#failures
-    if (!this.#isReady || failures === undefined) return undefined
-    if (!this.#isQueued) return this.hasLapsed ? 'turns' : undefined
-    if (failures === 0) return 'up'
-    // Holding the turns would also hold up the change that it waits for, which may be the cure.
-    return this.isOnTrial || failures < lapseFailures ? undefined : 'down'
-  }
-
-  readonly #probed = (startMs: number, error: ProbeError | undefined): void => {
-    if (this.#isClosed) return
-    if (error) this.#failed(startMs, error)
-    else this.#passed(startMs)
-    this.#update()
-  }
-
-  #failed(startMs: number, error: ProbeError): void {
-    this.#failures = (this.#failures ?? 0) + 1
-    this.#failedAtMs = { last: startMs, previous: this.#failedAtMs.last }
-    if (!this.#isReady || !this.isOnTrial) return
-    if (this.#failures === 1) this.#judge(startMs + sustainedMs)
-    if (this.#failures === lapseFailures) this.#options.onLapse(error)
-  }
-
-  #passed(startMs: number): void {
-    const hadLapse = this.hasLapsed
-    this.#failures = 0
-    this.#probeMs = this.#options.clock.nowMs() - startMs
-    this.#passedAfterMs ??= this.ageMs
-    if (!this.#isReady) return
-    this.#stopJudging()
-    if (hadLapse) this.#options.onRecovered()
-    if (this.#probation === 'due') this.#endProbation()
-  }
-
-  /** @param dueMs only a probe that begins from then on can lead to a verdict */
-  #judge(dueMs: number): void {
-    this.#judging?.abort(undefined)
-    this.#judging = new CancelSource()
-    void this.#keepJudging(dueMs, this.#judging)
-  }
-
-  async #keepJudging(dueMs: number, signal: CancelSource): Promise<void> {
-    const { clock, rollout, source, patienceMs, mayRetreat, onOutage, onFailure } = this.#options
-    const reasonOf = (): string | undefined => {
-      if (this.#failures === 0) return undefined
-      if (!this.#isReady) return this.#overdue
-      return (this.#failures ?? 0) >= lapseFailures ? lapseReason : undefined
-    }
-    // Another instance's retreat may end because an outage does, so it takes a new lapse to follow it.
-    let retreatEndMs = 0
-    for (; !signal.aborted; await pause(clock, lookPauseMs, signal)) {
-      if (this.#failures === 0 || (this.#overdue === undefined && this.ageMs < lookPauseMs))
-        continue
-      const reason = reasonOf()
-      const { last, previous } = this.#failedAtMs
-      const isDue = reason !== undefined && last >= dueMs && previous >= retreatEndMs
-      const cause = await rollout.causeOfLapse(source(), isDue && mayRetreat(), signal)
+  async #watch(signal: AbortSignal): Promise<void> {
+    const { clock, report, isWatched, onChange } = this.#options
+    while (!signal.aborted) {
+      const healthyMs = Math.min(healthyPauseMs, this.bakeLeftMs || healthyPauseMs)
+      await pause(clock, this.#failingSinceMs === undefined ? healthyMs : failingPauseMs, signal)
+      if (signal.aborted || (this.isHealthy && !isWatched())) continue
+      const [startMs, isBaked] = [clock.nowMs(), this.bakeLeftMs === 0]
+      const error = await this.#probeBriefly(signal)
       if (signal.aborted) return
-      if (cause === 'pending') retreatEndMs = clock.nowMs() + lookPauseMs
-      else if (cause === 'outage') {
-        dueMs = clock.nowMs() + patienceMs
-        const isNews = !this.#isOutage
-        this.#isOutage = true
-        if (isNews) onOutage()
-      } else if (reason !== undefined && (isDue || cause === 'rejected')) {
-        // The outage may not be over, so neither one comparison nor another change's failure proves anything.
-        const isWeak = cause === 'unknown' || (cause === 'rejected' && !this.#isReady)
-        const found = isWeak && this.#isOutage ? 'doubtful' : cause
-        return onFailure(mayRetreat() ? found : 'change', reason)
+      const wasDown = this.health === 'down'
+      if (error === undefined && wasDown) {
+        report('the program is healthy again')
+        this.#status = { health: 'ready', sinceMs: clock.nowMs() }
+      } else if (error === undefined && isBaked) this.#status = { health: 'proven' }
+      else if (error && !wasDown && clock.nowMs() - (this.#failingSinceMs ?? Infinity) >= lapseMs) {
+        report(`the program is unhealthy: ${describeFailure(error)}`)
+        this.fail(`${this.#options.probeName ?? '--ready'} failed for ${lapseMs / 1000} s`)
       }
+      this.#failingSinceMs = error && (this.#failingSinceMs ?? startMs)
+      onChange()
     }
   }
 
-  #stopJudging(): void {
-    this.#judging?.abort(undefined)
-    this.#judging = undefined
-    // The time in an outage has shown nothing about the values.
-    if (this.#isOutage && !this.#isClosed) this.#beginProbation()
-    this.#isOutage = false
+  async #probe(signal: AbortSignal): Promise<void> {
+    const { clock, probe } = this.#options
+    const startMs = clock.nowMs()
+    await probe?.(signal)
+    this.#probeMs = clock.nowMs() - startMs
+  }
+
+  async #probeBriefly(signal: AbortSignal): Promise<ProbeError | undefined> {
+    const probing = new AbortController()
+    const abort = (): void => probing.abort()
+    const timer = this.#options.clock.schedule(2 * this.#probeMs + slackMs, abort)
+    signal.addEventListener('abort', abort)
+    try {
+      await this.#probe(probing.signal)
+      return undefined
+    } catch (error) {
+      return probing.signal.aborted ? new Error('the probe timed out') : (error as ProbeError)
+    } finally {
+      timer.cancel()
+      signal.removeEventListener('abort', abort)
+    }
   }
 }

@@ -1,58 +1,66 @@
-import type { CancelSignal } from '../../base/async/cancel-signal.js'
-import { changeRevisionOf } from '../config/change-revision.js'
-import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
-import type { FallbackList } from './fallback-list.js'
-import type { Turn } from './rollout.js'
-import type { WaiterOptions } from './turn-waiter.js'
+// Decides what a process starts with, unless it is admitted to a trial first. It is pure.
 
-export interface FirstValuesOptions<Values>
-  extends Pick<WaiterOptions<Values>, 'rollout' | 'report' | 'sourceOf' | 'onRejected'> {
-  /** Receives the reason for a start with rejected values, in the place of `report`. */
-  readonly onLastResort?: (message: string) => void
+import { quote } from '../../base/encoding/quoting.js'
+import { lastPutOf } from '../config/change-revision.js'
+import { isRunning } from './state/rollout-record.js'
+import { type Choice, choiceOf, compareStored, type RecordView } from './versions.js'
+
+/** What an instance knows of its fleet's record. */
+export type Knowledge<Values> =
+  | { readonly kind: 'unread' | 'unreadable' | 'absent' }
+  | { readonly kind: 'read'; readonly view: RecordView<Values> }
+
+export interface Start<Values> {
+  readonly knowledge: Knowledge<Values>
+  /** The stored values, or what stands in for them if they are rejected or out of reach. */
+  readonly offered: Choice<Values>
+  readonly isStored: boolean
+  readonly cached: Choice<Values> | undefined
+  /** Whether the start has waited long enough for the record and an admission. */
+  readonly isOverdue: boolean
+  /** The prefix of the reports. */
+  readonly under: string
 }
 
-export interface FirstValues<Values> {
-  /** What to start with instead of the stored values. */
-  readonly fallback?: Values
-  /** Whether the fleet rejects the stored values. */
-  readonly isRejected: boolean
-  readonly turn: Turn | undefined
+export type StartDecision<Values> =
+  | { readonly kind: 'wait' }
+  | { readonly kind: 'start'; readonly choice: Choice<Values>; readonly warning?: string }
+  | { readonly kind: 'fail'; readonly problem: string }
+
+const wait = { kind: 'wait' } as const
+
+export function decideStart<Values>(start: Start<Values>): StartDecision<Values> {
+  const { knowledge, offered, cached, isOverdue } = start
+  switch (knowledge.kind) {
+    case 'unread':
+      return isOverdue && cached ? { kind: 'start', choice: cached } : wait
+    case 'unreadable':
+      return { kind: 'start', choice: cached ?? offered }
+    case 'absent':
+      // The first record comes first, so that no later start can take a further change for the first.
+      return isOverdue || !start.isStored ? { kind: 'start', choice: offered } : wait
+    case 'read':
+      return !isOverdue && mayBeAdmitted(knowledge.view, start)
+        ? wait
+        : stableOf(knowledge.view, start)
+  }
 }
 
-/**
- * Fills `fallbacks`, decides whether a start uses the stored values, and logs why if that is unusual.
- * @param cached newest first
- */
-export async function chooseFirstValues<Values>(
-  { rollout, sourceOf, report, onRejected, onLastResort = report }: FirstValuesOptions<Values>,
-  fallbacks: FallbackList<Values>,
-  { offered, cached }: { readonly offered: Values; readonly cached: readonly PrefixSnapshot[] },
-  signal: CancelSignal,
-): Promise<FirstValues<Values>> {
-  const stored = sourceOf(offered)
-  const known = await rollout.fallbacks(stored, cached, signal)
-  await fallbacks.adopt(known)
-  const [fallback] = fallbacks.otherThan(offered)
-  const isCached = cached.some((each) => hasSameContents(each, stored))
-  const has = { hasFallback: fallback !== undefined, isCached }
-  const { defers, wasKilled, verdict, turn } = await rollout.start(stored, has, signal)
-  const isRejected = verdict !== undefined
-  let why = 'are being tried on another instance'
-  if (verdict) why = `are rejected (${verdict.reason})`
-  else if (wasKilled) why = 'were in their first minute when this instance was killed'
-  if (defers && fallback) {
-    const source = sourceOf(fallback)
-    report(`starting with revision ${changeRevisionOf(source)}: the stored values ${why}`)
-    if (verdict) onRejected(stored, verdict.reason, source)
-    fallbacks.remove(offered)
-    return { fallback, isRejected, turn }
+function mayBeAdmitted<Values>(view: RecordView<Values>, start: Start<Values>): boolean {
+  const { trial, wave } = view.record
+  if (start.isStored && compareStored(start.offered.snapshot, view).sameAs.length === 0) return true
+  return trial?.stage.name === 'spreading' || (trial?.stage.name === 'baking' && wave.length === 0)
+}
+
+function stableOf<Values>(view: RecordView<Values>, start: Start<Values>): StartDecision<Values> {
+  const choice = choiceOf(view.stable) ?? start.cached
+  if (choice !== undefined) return { kind: 'start', choice }
+  const subject = `the stable values, of revision ${lastPutOf(view.record.stable.state)},`
+  if (view.stable.kind === 'lost') {
+    const warning = `${subject} are compacted and not cached; starting with the stored values`
+    return { kind: 'start', choice: start.offered, warning }
   }
-  if (isRejected) {
-    const { lostRevision } = known
-    let lack = 'there are no last good values'
-    if (fallback) lack = 'the last good values have failed on this host'
-    else if (lostRevision) lack = `the last good revision, ${lostRevision}, has been compacted`
-    onLastResort(`trying the stored values although they ${why}: ${lack}`)
-  }
-  return { isRejected, turn }
+  if (isRunning(view.record.trial)) return wait
+  const problem = `${subject} are not valid for this version of the service, and no trial of the stored values is running; to make those stable, run: metastore instances ${quote(start.under)} --promote`
+  return { kind: 'fail', problem }
 }

@@ -1,425 +1,245 @@
-// The keys through which the instances of a fleet roll out a change:
-//
-//   record       what has worked and what has failed; the only key without a lease
-//   queue/LEASE  a lock, which the instances that need the change pass one by one
-//   turns/LEASE  an instance that is restarting, starting with an untried change or unhealthy with it; may name its host
-//   ready-*      an attempt whose program is ready, for the rest of its first minute
-//   up/LEASE     a queued instance whose probes succeed
-//   down/LEASE   an instance whose probes fail with the last good values
-//   retreat      the one unhealthy instance that is trying the last good values
-//   verdict      how many instances may restart at once for a change, which is 0 if it has failed
-//
-// A rejection is in both the record and the verdict key, and either one halts the rollout.
-
 import { createHash } from 'node:crypto'
-import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import { type CancelSignal, withLinkedSource } from '../../base/async/cancel-signal.js'
 import { rangeOf } from '../../base/encoding/bytes.js'
-import { parseJson } from '../../base/encoding/parse-json.js'
 import { quote } from '../../base/encoding/quoting.js'
-import { hasCode } from '../../base/errors/errors.js'
-import { currentFormat } from '../../base/formats.js'
+import { configurationError, hasCode } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
 import { folderOf } from '../../transfer/keys/prefix-rule.js'
 import {
-  FilterType,
   isAtRevision,
+  isUnwrittenSince,
   type KeyValue,
   putOp,
   type RangeRequest,
-  type RequestOp,
-  rangeOp,
   SortOrder,
   SortTarget,
-  type WatchCreateRequest,
 } from '../../wire/index.js'
-import {
-  type Ownership,
-  readPages,
-  SingleStreamWatch,
-  type StoreCalls,
-} from '../concurrency/index.js'
-import { changeRevisionOf, findChangeRevision } from '../config/change-revision.js'
-import {
-  hasSameContents,
-  type PrefixEntry,
-  type PrefixSnapshot,
-} from '../config/prefix-snapshot.js'
-import { parseReport, type SettingsState, stateOf } from './state/instance-report.js'
+import { readPages, SingleStreamWatch, type StoreCalls } from '../concurrency/index.js'
+import { findChangeRevision } from '../config/change-revision.js'
+import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
+import type { KeyRange } from '../keys.js'
+import type { Member } from './state/fleet-members.js'
+import { isSameState, parseReport, type SettingsState, stateOf } from './state/instance-report.js'
 import { recordName, rolloutFolder } from './state/rollout-keys.js'
-import {
-  advance,
-  isSameState,
-  swept,
-  type Traffic,
-  verdictOn,
-  type Witnesses,
-} from './state/rollout-machine.js'
-import {
-  encodeRecord,
-  parseRecord,
-  type RolloutRecord,
-  readyPrefix,
-} from './state/rollout-record.js'
+import { encodeRecord, parseRecord, type RolloutRecord } from './state/rollout-record.js'
 
-/** Nobody renews a verdict's lease, so that it outlives an instance that rejects and then dies. */
-const verdictTtlSeconds = 3600
-/** The turns or reports that one request lists. With more turns, no attempt counts as gone. */
-const maxListed = 16
-const format = currentFormat('rolloutVerdict')
-
-/** The folder of a leased key with which an instance tells the fleet of its health. */
-export type Mark = 'turns' | 'up' | 'down'
+/** A proxy can hide a restore, after which a watch misses changes, so the keys are also polled. */
+const recheckMs = 30_000
+/** How many older reports one request of an election reads. */
+const electionPage = 16
 
 export interface FleetOptions {
   readonly calls: StoreCalls
+  readonly clock: Clock
   /** The prefix of the reports. */
   readonly under: string
   readonly prefixes: readonly string[]
-  /** Returns the latest snapshot from the cluster if it has the same contents, or else this one. */
-  newest(snapshot: PrefixSnapshot): PrefixSnapshot
-  onWarning(message: string): void
 }
 
-/** The keys at one revision. */
-export interface Reading {
+export interface RecordReading {
   readonly revision: number
-  /** Includes what follows from the other keys, and may not be stored yet. */
-  readonly record: RolloutRecord
-  readonly traffic: Omit<Traffic, 'width'>
-  readonly witnesses: Witnesses
-  /** Those that the turns and the open attempts name. */
-  readonly hosts: readonly string[]
-  /** Absent if the key has a newer format, and must be left alone. */
-  readonly stored: RolloutRecord | undefined
+  /** Absent if the key is missing, damaged or from another cluster. */
+  readonly record: RolloutRecord | undefined
   readonly writtenAt: number
-  readonly verdict: KeyValue | undefined
 }
 
-/** A reading as it concerns one change. */
-export interface ChangeReading extends Reading {
-  /** The candidate's state if it has the same contents, or else the change's own. */
-  readonly state: SettingsState
-  readonly traffic: Traffic
+export interface FleetReading extends RecordReading {
+  /** Oldest first. */
+  readonly members: readonly ReportedMember[]
 }
 
-export interface WriteOptions {
-  readonly signal: CancelSignal
-  /** Writes only while this is held. */
-  readonly lock?: Ownership | undefined
-  /** Also creates the key of a turn. */
-  readonly turn?: { readonly id: string; readonly lease: bigint; readonly host: string } | undefined
+interface ReportedMember extends Member {
+  readonly running: SettingsState | undefined
 }
 
-/** Reads and writes those keys. It decides nothing, and does not retry. */
+/** Reads and writes a fleet's record, reports and earlier settings. It decides nothing, and does not retry. */
 export class FleetKeys {
-  readonly queue: Buffer
   readonly #options: FleetOptions
   readonly #folder: string
-  /** The state under which a change is known, which may have been compacted since. */
-  readonly #names = new WeakMap<PrefixSnapshot, SettingsState>()
-  #problem: string | undefined
+  readonly #record: Buffer
 
   constructor(options: FleetOptions) {
     const digest = createHash('sha256').update(JSON.stringify(options.prefixes)).digest('hex')
     this.#options = options
-    this.#folder = rolloutFolder(folderOf(options.under), digest)
-    this.queue = this.#key('queue')
+    this.#folder = folderOf(options.under)
+    this.#record = Buffer.from(rolloutFolder(this.#folder, digest) + recordName)
   }
 
-  async read(signal: CancelSignal): Promise<Reading> {
-    const { calls, under, prefixes } = this.#options
-    const reportFolder = folderOf(under)
-    const success = [
-      rangeOp({ key: this.#key(recordName) }),
-      rangeOp({ key: this.#key('verdict') }),
-      rangeOp({ ...rangeOf(`${this.#folder}queue/`), countOnly: true }),
-      rangeOp({ ...rangeOf(`${this.#folder}turns/`), limit: maxListed }),
-      rangeOp({ ...rangeOf(reportFolder), countOnly: true }),
-      rangeOp({ ...rangeOf(`${reportFolder}.rollout/`), countOnly: true }),
-      rangeOp({ ...rangeOf(this.#folder + readyPrefix), limit: maxListed }),
-      ...['up/', 'down/', 'retreat'].map((name) =>
-        rangeOp({ ...rangeOf(this.#folder + name), countOnly: true }),
-      ),
+  /** @throws MetastoreError `configuration-invalid` if the record has a newer format */
+  async readRecord(signal: CancelSignal): Promise<RecordReading> {
+    const { kvs, header } = await this.#options.calls.range({ key: this.#record }, { signal })
+    return this.#readingOf(kvs[0], header?.revision ?? 0)
+  }
+
+  /** Reads the record and the reports at one revision. It throws like {@link readRecord}. */
+  async readFleet(signal: CancelSignal): Promise<FleetReading> {
+    const { kvs, revision } = await this.#readAll(this.#folder, {}, signal)
+    const record = kvs.find(({ key }) => key.equals(this.#record))
+    const members = kvs
+      .sort((a, b) => a.createRevision - b.createRevision)
+      .flatMap((each) => this.#memberOf(each) ?? [])
+    return { ...this.#readingOf(record, revision), members }
+  }
+
+  /** Returns false if the record or a report has been written since the reading. */
+  async write(
+    { revision, writtenAt }: FleetReading,
+    record: RolloutRecord,
+    signal: CancelSignal,
+  ): Promise<boolean> {
+    const key = this.#record
+    const compare = [
+      isAtRevision(key, writtenAt),
+      isUnwrittenSince(rangeOf(this.#folder), revision),
     ]
-    const { header, responses } = await calls.txn({ compare: [], success }, { signal })
-    const [record, verdict, queue, turns, all, own, ready, up, down, retreat] = responses.map(
-      (each) => each.responseRange,
-    )
-    const stored = this.#parse(record?.kvs[0])
-    const known = stored ?? { prefixes, worked: [] }
-    const leased = [turns, ready].flatMap((each) => each?.kvs ?? [])
-    const ids = leased.map(({ key }) => key.toString().split('/').at(-1) ?? '')
-    return {
-      revision: header?.revision ?? 0,
-      record: turns?.more || ready?.more ? known : swept(known, ids),
-      traffic: {
-        queued: queue?.count ?? 0,
-        turns: turns?.count ?? 0,
-        reports: (all?.count ?? 0) - (own?.count ?? 0),
-      },
-      witnesses: {
-        up: up?.count ?? 0,
-        down: down?.count ?? 0,
-        isRetreating: Boolean(retreat?.count),
-      },
-      hosts: leased.map(({ value }) => value.toString()),
-      stored,
-      writtenAt: record?.kvs[0]?.modRevision ?? 0,
-      verdict: verdict?.kvs[0],
-    }
-  }
-
-  async about(
-    change: PrefixSnapshot,
-    reading: Reading,
-    signal: CancelSignal,
-  ): Promise<ChangeReading> {
-    const { revision, verdict } = reading
-    let { record } = reading
-    const state = await this.#nameOf(change, record.candidate?.state, signal)
-    const isLifted =
-      isSameState(state, record.candidate?.state) &&
-      (verdict?.modRevision ?? 0) <= (record.candidate?.liftedAt ?? 0)
-    const width = isLifted
-      ? undefined
-      : (widthOf(verdict, state) ?? widthOf(verdict, stateOf(change)))
-    if (width === 0) {
-      const reason = 'the change has failed on another instance'
-      record = advance(
-        record,
-        state,
-        { type: 'failed', verdict: { kind: 'failed', reason } },
-        revision,
-      )
-    }
-    return { ...reading, record, state, traffic: { ...reading.traffic, width: width || undefined } }
-  }
-
-  /** Whether one of the oldest reports is from an instance of the fleet that served before this change. */
-  async isServing(change: PrefixSnapshot, signal: CancelSignal): Promise<boolean> {
-    const { calls, under, prefixes } = this.#options
-    const oldest = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND, limit: maxListed }
-    const { kvs } = await calls.range({ ...rangeOf(folderOf(under)), ...oldest }, { signal })
-    const changedAt = changeRevisionOf(change)
-    return kvs.some(({ value, lease, createRevision }) => {
-      const parsed = parseReport(value.toString())
-      const report = 'report' in parsed && lease !== 0n ? parsed.report : undefined
-      // An instance that has returned to its cached values names no running state.
-      const isUp = report?.running ?? (createRevision < changedAt && !report?.exited)
-      return isUp && JSON.stringify(report?.prefixes) === JSON.stringify(prefixes)
-    })
-  }
-
-  /** Returns false if the record has changed since the reading. Without news, it sends nothing. */
-  async write(reading: Reading, record: RolloutRecord, options: WriteOptions): Promise<boolean> {
-    const { calls } = this.#options
-    const { signal, lock, turn } = options
-    const { stored, verdict } = reading
-    const { candidate } = record
-    const key = this.#key(recordName)
-    const text = encodeRecord(record)
-    const success: RequestOp[] = []
-    if (stored && text !== encodeRecord(stored))
-      success.push(putOp({ key, value: Buffer.from(text) }))
-    if (turn !== undefined) {
-      const { id, lease, host } = turn
-      const name = id.startsWith(readyPrefix) ? id : `turns/${id}`
-      success.push(putOp({ key: this.#key(name), value: Buffer.from(host), lease }))
-    }
-    const width = candidate && widthOf(verdict, candidate.state)
-    const wasRejected = width === 0 || (stored && candidate && verdictOn(stored, candidate.state))
-    const rejects = candidate?.verdict !== undefined && !wasRejected
-    if (rejects) success.push(await this.#putVerdict(candidate.state, 0, signal))
-    if (success.length === 0) return true
-    const request = { compare: [isAtRevision(key, reading.writtenAt)], success }
-    const response = await (lock?.txnIfHeld(calls, request, { signal }) ??
-      calls.txn(request, { signal }))
-    // A verdict that is newer than the candidate may be about a change that the record lacks.
-    const isObsolete =
-      width === undefined
-        ? (verdict?.modRevision ?? 0) <= (candidate?.state.revision ?? 0)
-        : width === 0 && candidate?.verdict === undefined
-    if (response.succeeded && (rejects || isObsolete)) await this.deleteVerdict(reading)
-    return response.succeeded
-  }
-
-  async putMark(mark: Mark, lease: bigint, signal: CancelSignal): Promise<void> {
-    await this.#options.calls.put({ key: this.#key(`${mark}/${turnId(lease)}`), lease }, { signal })
-  }
-
-  /** Returns false if another instance has begun a retreat. */
-  async claimRetreat(lease: bigint, signal: CancelSignal): Promise<boolean> {
-    const key = this.#key('retreat')
-    const request = { compare: [isAtRevision(key, 0)], success: [putOp({ key, lease })] }
-    return (await this.#options.calls.txn(request, { signal })).succeeded
-  }
-
-  /** Lets the others follow, unless the verdict key has changed since the reading. */
-  async setWidth(
-    { state, verdict }: ChangeReading,
-    width: number,
-    lock: Ownership,
-    signal: CancelSignal,
-  ): Promise<void> {
-    const compare = [isAtRevision(this.#key('verdict'), verdict?.modRevision ?? 0)]
-    const success = [await this.#putVerdict(state, width, signal)]
-    await lock.txnIfHeld(this.#options.calls, { compare, success }, { signal })
-  }
-
-  /** A newer verdict has another lease, and stays. After a failure, the key expires. */
-  async deleteVerdict({ verdict }: Reading): Promise<void> {
-    if (!verdict?.lease) return
-    await this.#options.calls.leaseRevoke({ id: verdict.lease }).catch(() => {})
+    const success = [putOp({ key, value: Buffer.from(encodeRecord(record)) })]
+    return (await this.#options.calls.txn({ compare, success }, { signal })).succeeded
   }
 
   /**
-   * Reads the keys of an earlier state. Its revision is often compacted long before the next change,
-   * so the oldest revision that is left may still have them.
+   * Resolves with true if this instance has the oldest report of its fleet. Otherwise it resolves with
+   * false once that may have changed. Each instance watches only its predecessor.
    */
-  async recover(
+  async elect(name: string, signal: CancelSignal): Promise<boolean> {
+    const { calls } = this.#options
+    const own = { key: Buffer.from(this.#folder + name) }
+    const { kvs, header } = await calls.range(own, { signal })
+    const revision = header?.revision ?? 0
+    const predecessor = kvs[0] && (await this.#predecessorOf(kvs[0], signal))
+    if (kvs[0] !== undefined && predecessor === undefined) return true
+    const isAlive = (report: KeyValue): boolean => this.#memberOf(report)?.hasLeft === false
+    if (predecessor === undefined) await this.#untilChanged(own, revision, signal)
+    else await this.#untilChanged({ key: predecessor.key }, revision, signal, isAlive)
+    return false
+  }
+
+  untilRecordChanges({ revision }: RecordReading, signal: CancelSignal): Promise<void> {
+    return this.#untilChanged({ key: this.#record }, revision, signal)
+  }
+
+  untilFleetChanges({ revision }: RecordReading, signal: CancelSignal): Promise<void> {
+    return this.#untilChanged(rangeOf(this.#folder), revision, signal)
+  }
+
+  /**
+   * Reads the keys of a state. Returns undefined if they are compacted, or have other marks, as in
+   * another history. A state is often compacted long before the next change, so the oldest revision
+   * that is left may still have its keys.
+   * @param now a revision that is not compacted
+   */
+  async readState(
     state: SettingsState,
-    reading: Reading,
+    now: number,
     signal: CancelSignal,
   ): Promise<PrefixSnapshot | undefined> {
-    const { calls } = this.#options
+    const { calls, prefixes } = this.#options
+    const revision = await this.#oldestKept(state.revision, now, signal)
+    const layerOf = async (prefix: string) => {
+      const { kvs } = await this.#readAll(prefix, { revision }, signal)
+      return kvs.map(({ key, value, modRevision, lease }) => {
+        return { key, value, modRevision, isLeased: lease !== 0n }
+      })
+    }
+    const layers = await Promise.all(prefixes.map(layerOf))
+    if (!isSameState(state, stateOf({ revision, layers }))) return undefined
+    const changedAt = await findChangeRevision(state, {
+      ranges: prefixes.map((prefix) => rangeOf(prefix)),
+      read: (request) => calls.range(request, { signal }),
+      isThorough: false,
+    })
+    return { revision: state.revision, changedAt, fromCache: false, layers }
+  }
+
+  async #oldestKept(wanted: number, now: number, signal: CancelSignal): Promise<number> {
     const isKept = (revision: number): Promise<boolean> =>
-      calls.range({ key: this.#key(recordName), countOnly: true, revision }, { signal }).then(
+      this.#options.calls.range({ key: this.#record, countOnly: true, revision }, { signal }).then(
         () => true,
         (error: unknown) => (hasCode(error, 'compacted') ? false : Promise.reject(error)),
       )
-    let [lost, kept] = [state.revision, reading.revision]
-    if (await isKept(lost)) kept = lost
+    if (await isKept(wanted)) return wanted
+    let [lost, kept] = [wanted, now]
     while (kept - lost > 1) {
       const middle = Math.floor((lost + kept) / 2)
       if (await isKept(middle)) kept = middle
       else lost = middle
     }
-    const snapshot = await this.#snapshotAt({ ...state, revision: kept }, signal)
-    if (snapshot === undefined) return undefined
-    return { ...snapshot, revision: state.revision, changedAt: await this.date(state, signal) }
+    return kept
   }
 
-  /** See {@link findChangeRevision}. */
-  date(
-    state: SettingsState,
+  async #predecessorOf(own: KeyValue, signal: CancelSignal): Promise<KeyValue | undefined> {
+    const newestFirst = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND }
+    const request = { ...rangeOf(this.#folder), ...newestFirst, limit: electionPage }
+    // A limit of 0 would mean none.
+    for (let before = own.createRevision; before > 1; ) {
+      const page = { ...request, maxCreateRevision: before - 1 }
+      const { kvs, more } = await this.#options.calls.range(page, { signal })
+      const found = kvs.find((each) => this.#memberOf(each)?.hasLeft === false)
+      if (found !== undefined || !more) return found
+      before = kvs.at(-1)?.createRevision ?? 0
+    }
+    return undefined
+  }
+
+  async #readAll(
+    prefix: string,
+    at: Partial<RangeRequest>,
     signal: CancelSignal,
-    earlier?: SettingsState,
-  ): Promise<number | undefined> {
-    const { calls, prefixes } = this.#options
-    return findChangeRevision(state, {
-      ranges: prefixes.map((prefix) => rangeOf(prefix)),
-      read: (request) => calls.range(request, { signal }),
-      isThorough: false,
-      earlier,
+  ): Promise<{ readonly kvs: KeyValue[]; readonly revision: number }> {
+    const read = (request: Partial<RangeRequest>) =>
+      this.#options.calls.range({ ...request, ...at }, { signal })
+    const pages: (readonly KeyValue[])[] = []
+    let revision: number | undefined
+    for await (const page of readPages(read, rangeOf(prefix))) {
+      pages.push(page.kvs)
+      revision ??= page.revision
+    }
+    return { kvs: pages.flat(), revision: revision ?? 0 }
+  }
+
+  /** Also resolves if `signal` aborts or the stream breaks, and when it is time to poll. */
+  #untilChanged(
+    range: KeyRange,
+    after: number,
+    signal: CancelSignal,
+    ignores: (keyValue: KeyValue) => boolean = () => false,
+  ): Promise<void> {
+    const { calls, clock } = this.#options
+    return withLinkedSource(signal, async (source) => {
+      const request = { ...range, startRevision: after + 1 }
+      const watch = new SingleStreamWatch(calls, request, { signal: source })
+      const timer = clock.schedule(recheckMs, () => watch.close())
+      try {
+        while ((await watch.next())?.every(({ kv }) => ignores(kv)));
+      } catch (error) {
+        if (!hasCode(error, 'connection-lost', 'compacted')) throw error
+      } finally {
+        timer.cancel()
+        watch.close()
+      }
     })
   }
 
-  /** Returns undefined if the revision is compacted, or has other marks, as in another history. */
-  async #snapshotAt(
-    state: SettingsState,
-    signal: CancelSignal,
-  ): Promise<PrefixSnapshot | undefined> {
-    const { calls, prefixes } = this.#options
-    const { revision } = state
-    const read = (request: Partial<RangeRequest>) =>
-      calls.range({ ...request, revision }, { signal })
-    const layerOf = async (prefix: string): Promise<PrefixEntry[]> => {
-      const pages: (readonly KeyValue[])[] = []
-      for await (const { kvs } of readPages(read, rangeOf(prefix))) pages.push(kvs)
-      return pages.flat().map(({ key, value, modRevision }) => ({ key, value, modRevision }))
+  #readingOf(key: KeyValue | undefined, revision: number): RecordReading {
+    const writtenAt = key?.modRevision ?? 0
+    const parsed = key && parseRecord(key.value.toString(), writtenAt)
+    if (parsed && 'problem' in parsed && parsed.isNewer) {
+      throw configurationError(`${quote(this.#record.toString())} ${parsed.problem}`)
     }
-    try {
-      const snapshot = {
-        revision,
-        fromCache: false,
-        layers: await Promise.all(prefixes.map(layerOf)),
-      }
-      return isSameState(state, stateOf(snapshot)) ? snapshot : undefined
-    } catch (error) {
-      if (hasCode(error, 'compacted', 'future-revision')) return undefined
-      throw error
-    }
+    const record = parsed && 'record' in parsed ? parsed.record : undefined
+    return { revision, writtenAt, record: record && this.#isOwn(record) ? record : undefined }
   }
 
-  untilTurnEnds({ revision }: Reading, signal: CancelSignal): Promise<void> {
-    const request = { ...rangeOf(`${this.#folder}turns/`), filters: [FilterType.NOPUT] }
-    return this.#untilEvent(request, revision, signal)
+  #memberOf({ key, value, lease }: KeyValue): ReportedMember | undefined {
+    const name = key.toString().slice(this.#folder.length)
+    // A copy without a lease would never be updated, and a nested folder belongs to another fleet.
+    if (lease === 0n || name.includes('/')) return undefined
+    const parsed = parseReport(value.toString())
+    if (!('report' in parsed) || !this.#isOwn(parsed.report)) return undefined
+    const { member, exited = false, running } = parsed.report
+    return member && { ...member, name, hasLeft: exited, running }
   }
 
-  untilRecordChanges({ revision }: Reading, signal: CancelSignal): Promise<void> {
-    return this.#untilEvent({ key: this.#key(recordName) }, revision, signal)
+  #isOwn({ prefixes }: Pick<RolloutRecord, 'prefixes'>): boolean {
+    return JSON.stringify(prefixes) === JSON.stringify(this.#options.prefixes)
   }
-
-  /** Also resolves if `signal` aborts. */
-  async #untilEvent(
-    request: Partial<WatchCreateRequest>,
-    after: number,
-    signal: CancelSignal,
-  ): Promise<void> {
-    const { calls } = this.#options
-    const watch = new SingleStreamWatch(calls, { ...request, startRevision: after + 1 }, { signal })
-    await watch.next().finally(() => watch.close())
-  }
-
-  /** Marks change with a rewrite of the same value, as by the owner of a leased key. */
-  async #nameOf(
-    change: PrefixSnapshot,
-    candidate: SettingsState | undefined,
-    signal: CancelSignal,
-  ): Promise<SettingsState> {
-    const own = stateOf(this.#options.newest(change))
-    const isCandidate = async (state: SettingsState): Promise<boolean> => {
-      const names = [own, stateOf(change), this.#names.get(change)]
-      if (names.some((name) => isSameState(state, name))) return true
-      const snapshot = await this.#snapshotAt(state, signal)
-      return snapshot !== undefined && hasSameContents(snapshot, change)
-    }
-    const state = candidate && (await isCandidate(candidate)) ? candidate : own
-    this.#names.set(change, state)
-    return state
-  }
-
-  #parse(key: KeyValue | undefined): RolloutRecord | undefined {
-    const { prefixes, onWarning } = this.#options
-    const parsed = key && parseRecord(key.value.toString(), key.modRevision)
-    const empty = { prefixes, worked: [] }
-    if (parsed === undefined) return empty
-    if ('record' in parsed) {
-      return JSON.stringify(parsed.record.prefixes) === JSON.stringify(prefixes)
-        ? parsed.record
-        : empty
-    }
-    if (parsed.problem !== this.#problem) {
-      onWarning(`ignoring ${quote(this.#folder + recordName)}: ${parsed.problem}`)
-    }
-    this.#problem = parsed.problem
-    return parsed.isNewer ? undefined : empty
-  }
-
-  async #putVerdict(state: SettingsState, width: number, signal: CancelSignal): Promise<RequestOp> {
-    const { id: lease } = await this.#options.calls.leaseGrant(
-      { ttl: verdictTtlSeconds },
-      { signal },
-    )
-    const value = Buffer.from(
-      JSON.stringify({ format, change: JSON.stringify(state.marks), width }),
-    )
-    return putOp({ key: this.#key('verdict'), value, lease })
-  }
-
-  #key(name: string): Buffer {
-    return Buffer.from(this.#folder + name)
-  }
-}
-
-/** The name of a turn's key, and the ID of its attempt. */
-export function turnId(lease: bigint): string {
-  return lease.toString(16)
-}
-
-/** Returns undefined unless the key is a readable verdict on this state. */
-function widthOf(verdict: KeyValue | undefined, { marks }: SettingsState): number | undefined {
-  const fields: Record<string, unknown> = Object(verdict && parseJson(verdict.value.toString()))
-  const { width } = fields
-  const isValid = fields.format === format && typeof width === 'number' && width >= 0
-  return isValid && fields.change === JSON.stringify(marks) ? width : undefined
 }

@@ -2,8 +2,7 @@ import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 
 /** Without `--ready`, a program is ready once it has run for this long. */
 const survivalMs = 3000
-/** Leaves time for a rejection to arrive within the minute of `instances --wait`. */
-const defaultTimeoutMs = 30_000
+export const defaultTimeoutMs = 30_000
 const probePauseMs = 250
 const overduePauseMs = 5000
 /** A lapse is a series of failed probes after a success. These limits tell it from a failure. */
@@ -34,18 +33,10 @@ export interface ReadinessOptions<Values> {
   readonly probeName?: string | undefined
   /** How long the program must stay ready. */
   readonly minReadyMs?: number | undefined
-  readonly timeoutMs: number | undefined
+  readonly timeoutMs?: number | undefined
   readonly report: (message: string) => void
   /** Hears why the first probe of a start has failed, unless `report` does. */
   readonly onFirstFailure?: ((reason: string) => void) | undefined
-}
-
-/** The longest that a healthy program takes to become ready. */
-export function patienceOf({
-  timeoutMs = defaultTimeoutMs,
-  minReadyMs = 0,
-}: Pick<ReadinessOptions<never>, 'timeoutMs' | 'minReadyMs'>): number {
-  return timeoutMs + minReadyMs
 }
 
 export function readinessOf<Values>(options: ReadinessOptions<Values>): Readiness<Values> {

@@ -7,8 +7,7 @@ import {
   type PrefixEntry,
   type PrefixSnapshot,
 } from '../config/prefix-snapshot.js'
-import { type InstanceReport, stateOf } from './state/instance-report.js'
-import { isSameMark } from './state/instance-state.js'
+import { type InstanceReport, isSameState, stateOf } from './state/instance-report.js'
 
 /** Why a snapshot is not used. */
 export interface Objection {
@@ -54,7 +53,12 @@ export class ReportTracker {
   read(snapshot: PrefixSnapshot): void {
     const previous = this.#latest
     // A reload finds the same keys at a later revision, which is no news.
-    if (previous && mayFollow(snapshot, previous) && hasSameMarks(snapshot, previous)) return
+    if (
+      previous &&
+      mayFollow(snapshot, previous) &&
+      isSameState(stateOf(snapshot), stateOf(previous))
+    )
+      return
     this.#latest = snapshot
     this.#noteChanges(snapshot, previous ?? this.#accepted)
     // Before the first read, a verdict is about the cache.
@@ -95,11 +99,6 @@ export class ReportTracker {
     const good = [this.#worked, cached].find((each) => each && !hasSameContents(each, snapshot))
     this.#rejected = { ...this.#explain(snapshot, objection, good), isFailure: true }
     this.#failureCause = this.#rejected.cause
-  }
-
-  /** The service will try the snapshot that has failed again. */
-  retry(): void {
-    if (this.#rejected?.isFailure) this.#rejected = undefined
   }
 
   /** Whether the service has failed to apply the stored settings. */
@@ -191,11 +190,6 @@ function entriesOf(snapshot: PrefixSnapshot | undefined): Map<ByteString, Prefix
 
 function hasSameValue(a: PrefixEntry | undefined, b: PrefixEntry | undefined): boolean {
   return a === b || (a !== undefined && b !== undefined && a.value.equals(b.value))
-}
-
-function hasSameMarks(a: PrefixSnapshot, b: PrefixSnapshot): boolean {
-  const { marks } = stateOf(b)
-  return stateOf(a).marks.every((mark, at) => isSameMark(mark, marks[at]))
 }
 
 /** False if they are from different histories, as after a restore, which reuses revisions. */

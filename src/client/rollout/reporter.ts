@@ -13,12 +13,13 @@ import { Registration } from '../coordination/registration.js'
 import { textValues, UnreadableValueError } from '../values.js'
 import { type Objection, ReportTracker } from './report-tracker.js'
 import { encodeReport, type InstanceReport } from './state/instance-report.js'
+import type { MemberStatus } from './state/member-status.js'
 
 /** A denied attempt can cost the cluster a lease. The reload after an outage cuts the wait short. */
 const backoff = { firstMs: 1000, maxMs: 30_000 }
 /** How often to look whether the registration has lost its key. It takes no request. */
 const recheckMs = 5000
-/** How long a failure outlasts its instance. It is less than the default timeout of a wait. */
+/** How long a last report outlasts its instance. It is less than the default timeout of a wait. */
 const exitedTtlSeconds = 30
 
 export interface Identity {
@@ -26,21 +27,17 @@ export interface Identity {
   readonly pid: number
   /** Random. Containers can share a host name and a process ID, and one process can have several reports. */
   readonly nonce: string
-  /** Whether a process of this host is still there. Without it, none is. */
-  readonly isRunning?: ((pid: number) => boolean) | undefined
 }
 
 export function newIdentity(): Identity {
-  return { host: hostname(), pid: process.pid, nonce: randomBytes(4).toString('hex'), isRunning }
+  return { host: hostname(), pid: process.pid, nonce: randomBytes(4).toString('hex') }
 }
 
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM'
-  }
-}
+/**
+ * What becomes of a report when its instance stops. With `announce`, watchers see a last report before
+ * it is deleted. With `linger`, that one stays for a while. With `vanish`, there is none.
+ */
+export type Departure = 'announce' | 'linger' | 'vanish'
 
 export interface ReporterOptions {
   /** Defaults to {@link newIdentity}. */
@@ -73,6 +70,8 @@ export function objectionOf(
  * verdict on. Only the constructor throws.
  */
 export class Reporter {
+  /** The report's key, without its folder. */
+  readonly name: string
   readonly #options: ReporterOptions
   readonly #clock: Clock
   readonly #key: string
@@ -84,8 +83,10 @@ export class Reporter {
   /** Until then, a write would only keep a process alive that has started from its cache. */
   #hasResponse = false
   #hasVerdict = false
+  #rollout: Pick<InstanceReport, 'member' | 'exited'> = {}
   #registration: Registration<string> | undefined
   #writing: Promise<void> | undefined
+  readonly #onFlushed: (() => void)[] = []
   #closing: Promise<void> | undefined
 
   /** @throws MetastoreError `configuration-invalid` if the report would be among the watched keys */
@@ -103,7 +104,8 @@ export class Reporter {
     const { host, pid, nonce } = options.identity ?? newIdentity()
     this.#options = options
     this.#clock = options.connection.clock
-    this.#key = `${under}${host}-${pid}-${nonce}`
+    this.name = `${host}-${pid}-${nonce}`
+    this.#key = under + this.name
     this.#identity = { host, pid, prefixes, exact }
   }
 
@@ -149,21 +151,31 @@ export class Reporter {
     this.#publish()
   }
 
-  /** Withdraws a failure, because the service will try again. */
-  retry(): void {
-    this.#state.retry()
+  /** Sets what the instance tells its fleet. An idle process, which is about to exit, counts as gone. */
+  setMember(member: MemberStatus, isIdle: boolean): void {
+    this.#rollout = { member, exited: isIdle }
     this.#publish()
   }
 
+  /** Resolves once the report is up to date, or an attempt to write it has failed. */
+  flushed(): Promise<void> {
+    if (this.#writing === undefined || this.#closed.aborted) return Promise.resolve()
+    return new Promise((resolve) => {
+      this.#onFlushed.push(resolve)
+      this.#wake()
+    })
+  }
+
   /**
-   * Deletes the report, unless it tells of a failure. After 2 s, it leaves that to the lease.
+   * Deletes the report, or after 2 s leaves that to the lease. The report of a failure always lingers.
    * Idempotent.
    */
-  close(): Promise<void> {
+  close(departure: Departure = 'announce'): Promise<void> {
     this.#closed.abort(undefined)
     this.#wake()
     const deleted = async (): Promise<void> => {
-      if (this.#state.hasFailed) await awaitCleanup(this.#clock, this.#leaveFailure())
+      const how = this.#state.hasFailed ? 'linger' : departure
+      if (how !== 'vanish' && this.#writing) await awaitCleanup(this.#clock, this.#writeLast(how))
       // Closing cancels an update. A registration that was still opening exists only afterward.
       await Promise.all([this.#registration?.close(), this.#writing])
       await this.#registration?.close()
@@ -172,17 +184,22 @@ export class Reporter {
     return this.#closing
   }
 
-  /** Moves the report to a lease that nobody renews, with no gap in which a wait could pass. */
-  async #leaveFailure(): Promise<void> {
+  /** A lingering report moves to a lease that nobody renews, with no gap in which a wait could pass. */
+  async #writeLast(how: 'announce' | 'linger'): Promise<void> {
     const { connection, under, onWarning } = this.#options
-    const { rejected } = this.#state.summary
+    const rejected = this.#state.hasFailed ? this.#state.summary.rejected : undefined
     try {
-      const value = Buffer.from(encodeReport({ ...this.#identity, rejected, exited: true }))
+      const report = { ...this.#identity, ...this.#rollout, rejected, exited: true }
+      const put = { key: Buffer.from(this.#key), value: Buffer.from(encodeReport(report)) }
       await this.#writing
-      const { id: lease } = await connection.calls.leaseGrant({ ttl: exitedTtlSeconds })
-      await connection.calls.put({ key: Buffer.from(this.#key), value, lease })
+      if (how === 'linger') {
+        const { id: lease } = await connection.calls.leaseGrant({ ttl: exitedTtlSeconds })
+        await connection.calls.put({ ...put, lease })
+      } else if (this.#registration?.registered) {
+        await connection.calls.put({ ...put, ignoreLease: true })
+      }
     } catch (error) {
-      if (hasCode(error, 'client-closed', 'server-stopped')) return
+      if (rejected === undefined || hasCode(error, 'client-closed', 'server-stopped')) return
       onWarning(`cannot leave the rejection under ${quote(under)}: ${messageOf(error)}`)
     }
   }
@@ -193,7 +210,8 @@ export class Reporter {
   }
 
   #wake(): void {
-    if (this.#hasResponse && this.#hasVerdict) this.#writing ??= this.#keepWriting()
+    if (this.#hasResponse && this.#hasVerdict)
+      this.#writing ??= this.#keepWriting().finally(() => callAll(this.#onFlushed.splice(0)))
     this.#news.abort(undefined)
   }
 
@@ -205,8 +223,9 @@ export class Reporter {
     while (!this.#closed.aborted) {
       const news = new CancelSource()
       this.#news = news
+      const waiting = this.#onFlushed.splice(0)
       try {
-        const text = encodeReport({ ...this.#identity, ...this.#state.summary })
+        const text = encodeReport({ ...this.#identity, ...this.#state.summary, ...this.#rollout })
         if (text !== written || this.#registration?.registered === false) await this.#write(text)
         written = text
         retries.reset()
@@ -220,6 +239,8 @@ export class Reporter {
             `cannot write the report under ${quote(this.#options.under)}, retrying: ${messageOf(error)}`,
           )
         }
+      } finally {
+        callAll(waiting)
       }
       if (written === undefined) await retries.pause(news)
       else await pause(this.#clock, recheckMs, news)
@@ -231,4 +252,8 @@ export class Reporter {
     const context = new ClientContext(this.#options.connection, textValues)
     this.#registration = await Registration.open(context, this.#key, text, { signal: this.#closed })
   }
+}
+
+function callAll(callbacks: readonly (() => void)[]): void {
+  for (const callback of callbacks) callback()
 }

@@ -1,16 +1,13 @@
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
-import {
-  changeRevisionOf,
-  unusableFallbackWarning,
-} from '../../../client/config/change-revision.js'
+import { changeRevisionOf, unusableValuesWarning } from '../../../client/config/change-revision.js'
 import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
-import { Membership } from '../../../client/rollout/membership.js'
+import { Follower } from '../../../client/rollout/follower.js'
 import { type Probe, type Readiness, readinessOf } from '../../../client/rollout/readiness.js'
 import type { Objection } from '../../../client/rollout/report-tracker.js'
-import { type Identity, objectionOf } from '../../../client/rollout/reporter.js'
+import { type Departure, type Identity, objectionOf } from '../../../client/rollout/reporter.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
 import {
   caseWarnings,
@@ -59,6 +56,7 @@ export interface InstanceSettings {
   readonly checkSchema?: ((layers: readonly Layer[]) => void) | undefined
   readonly readyTimeoutMs?: number | undefined
   readonly minReadyMs?: number | undefined
+  readonly bakeMs?: number | undefined
   readonly killTimeoutMs?: number | undefined
 }
 
@@ -97,7 +95,7 @@ export class Instance {
   /** Resolves with the exit code. Call it once. It uses only the {@link StoreCalls}. */
   async run(calls: StoreCalls & Rpc): Promise<number> {
     const { prefixes, required, onChange, under, variables: options } = this.#settings
-    const { readyTimeoutMs, minReadyMs, killTimeoutMs } = this.#settings
+    const { readyTimeoutMs, minReadyMs, bakeMs, killTimeoutMs } = this.#settings
     const { clock, identity, cache, spawn, probe, stderr } = this.#host
     const report = (message: string) => printProblem(stderr, message)
     const warn = (message: string) => report(`warning: ${message}`)
@@ -108,14 +106,13 @@ export class Instance {
     let live: LivePrefixes | undefined
     const reporter = reporterOf(under, calls, { prefixes }, stderr, { clock, identity })
     const workedBefore = (): Environment | undefined =>
-      member ? member.rolling.alternatives[0] : live?.kept[0] && fallbackOf(live.kept[0])
+      follower ? follower.stable?.values : live?.kept && fallbackOf(live.kept)
     const command = probe && new ProbeCommand(probe, workedBefore)
-    const member: Membership<Environment> | undefined =
-      onChange === 'rolling' && under !== undefined
-        ? new Membership<Environment>({
+    const follower: Follower<Environment> | undefined =
+      onChange === 'rolling' && under !== undefined && reporter !== undefined
+        ? new Follower<Environment>({
             calls,
             clock,
-            identity,
             under,
             prefixes,
             reporter,
@@ -123,18 +120,16 @@ export class Instance {
             probe: command?.probe,
             timeoutMs: readyTimeoutMs,
             minReadyMs,
-            live: () => live,
-            replace: (next) => supervisor.replace(next),
-            onStalled: () => supervisor.apply(),
+            bakeMs,
+            valuesOf: environmentOf,
             isSame: (a, b) => changedNames(a, b).length === 0,
-            sourceOf,
-            fallbackOf,
+            replace: ({ values }) => supervisor.replace(values),
+            blamesProbe: () => supervisor.blameProbe(),
             onWarning: warn,
           })
         : undefined
-    const rolling = member?.rolling
     const { signal } = this.#loading
-    let offered: Environment = new Map()
+    let departure: Departure = 'announce'
     const needsVerdict = (reporter ?? cache ?? probe ?? minReadyMs) !== undefined
     // Without an action, a change is meant for the next start, which may fall in an outage.
     let cachesUntried = false
@@ -144,14 +139,13 @@ export class Instance {
       killTimeoutMs: killTimeoutMs ?? defaultKillTimeoutMs,
       killsAfterStop: killTimeoutMs !== undefined,
       report,
-      rolling,
-      readiness: needsVerdict ? this.#readinessOf((rolling ?? command)?.probe, report) : undefined,
+      follower,
+      readiness: needsVerdict ? this.#readinessOf(command?.probe, report) : undefined,
       isProbeMissing: () => command?.isMissing === true,
       spawn,
       onRestart: () => reporter?.stop(),
       onApplied: (environment) => {
         live?.works(sourceOf(environment))
-        member?.checkFleets()
         cachesUntried = onChange === 'none'
         if (cachesUntried) live?.keep(live.snapshot)
       },
@@ -175,35 +169,40 @@ export class Instance {
         reporter,
         awaitsVerdict: true,
         accept: (snapshot) => {
-          offered = environmentOf(snapshot)
-          supervisor.offer(offered)
+          const values = environmentOf(snapshot)
+          supervisor.offer(values)
+          follower?.offer({ snapshot, values })
         },
-        standIns: async () => (await member?.standIns(signal)) ?? [],
+        standIn: async () => follower?.standIn(),
         onCurrent: (snapshot) => {
           reporter?.accept(snapshot)
+          follower?.refresh()
           if (cachesUntried) live?.keep(snapshot)
         },
         onRejected: (error, snapshot) => {
           reporter?.reject(snapshot, objectionTo(error, options.names))
           supervisor.withdraw()
+          follower?.refresh()
           onError(error)
         },
         onError,
       })
       signal.throwIfAborted()
       describeStart(live, this.#settings, report)
-      const first = await member?.start(live, offered, signal)
+      const first = await follower?.start(live, signal)
       signal.throwIfAborted()
       this.#started = supervisor
-      const exited = supervisor.run(first)
+      const exited = supervisor.run(first?.values)
       const followsChanges = onChange !== 'none' || cache !== undefined || reporter !== undefined
       if (!followsChanges) await live.close()
-      return await exited
+      const code = await exited
+      if (code !== 0 && !supervisor.wasStopped) departure = 'vanish'
+      return code
     } catch (error) {
       if (this.#interruption === undefined) throw error
       return exitCodeOf(this.#interruption)
     } finally {
-      await Promise.all([member?.close(), live?.close(), reporter?.close()])
+      await Promise.all([live?.close(), follower?.close() ?? reporter?.close(departure)])
     }
   }
 
@@ -242,7 +241,7 @@ function environmentsOf(
     try {
       return environmentOf(snapshot)
     } catch (error) {
-      warn(unusableFallbackWarning(snapshot, error))
+      warn(unusableValuesWarning(snapshot, error))
       return undefined
     }
   }

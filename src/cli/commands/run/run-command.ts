@@ -91,7 +91,11 @@ function readFlags(flags: Flags) {
   }
   const minReadyMs = durations.duration('min-ready')
   const killTimeoutMs = durations.duration('kill-timeout')
-  const times = { readyTimeoutMs, minReadyMs, killTimeoutMs }
+  const bakeMs = durations.duration('bake-time')
+  if (bakeMs !== undefined && onChange !== 'rolling') {
+    throw configurationError('--bake-time requires --on-change rolling')
+  }
+  const times = { readyTimeoutMs, minReadyMs, bakeMs, killTimeoutMs }
   return { prefixes, required, cacheFile, onChange, under: flags.report, probe, ...times }
 }
 

@@ -1,8 +1,8 @@
 import { constants } from 'node:os'
 import type { Clock } from '../../../base/time/clock.js'
 import { QuietPeriod } from '../../../client/config/quiet-period.js'
+import type { Follower } from '../../../client/rollout/follower.js'
 import type { Readiness } from '../../../client/rollout/readiness.js'
-import type { Rolling } from '../../../client/rollout/rolling.js'
 
 export type Environment = ReadonlyMap<string, string>
 
@@ -42,11 +42,13 @@ export interface SupervisorOptions {
   readonly readiness?: Readiness<Environment> | undefined
   /** Whether the probe cannot be run at all, so that a start says nothing about its values. */
   readonly isProbeMissing?: () => boolean
-  /** Present exactly if `onChange` is `rolling`. */
-  readonly rolling?: Rolling<Environment> | undefined
+  /** Present exactly if `onChange` is `rolling`. It then probes the program, and chooses its values. */
+  readonly follower?:
+    | Pick<Follower<Environment>, 'started' | 'failed' | 'mayFinish' | 'finished' | 'stop'>
+    | undefined
   /** The program is ready with the variables of this offer, or has completed with them. */
   readonly onApplied?: (environment: Environment) => void
-  /** Without `rolling`, the program has failed before it was ready. The reason quotes no value. */
+  /** The program has failed before it was ready. The reason quotes no value. */
   readonly onFailed?: (environment: Environment, reason: string) => void
   /** The program is about to be stopped for a restart. */
   readonly onRestart?: () => void
@@ -78,15 +80,18 @@ export class Supervisor {
   #isUnprobed = false
   /** In a rollout, what to start once the program has exited. */
   #next: Environment | undefined
-  /** Set while waiting for a turn. */
-  #queued: AbortController | undefined
 
   constructor(options: SupervisorOptions) {
     this.#options = options
     this.#quiet = new QuietPeriod(options.clock, () => {
       this.#wanted = this.#offered
-      this.apply()
+      this.#apply()
     })
+  }
+
+  /** Whether this process has been asked to stop. */
+  get wasStopped(): boolean {
+    return this.#stoppedBy !== undefined
   }
 
   /**
@@ -95,26 +100,26 @@ export class Supervisor {
    * @param first what a rolling instance starts with instead
    */
   async run(first?: Environment): Promise<number> {
-    const { rolling, killsAfterStop } = this.#options
-    this.#next = first
+    const { follower, killsAfterStop } = this.#options
+    // A rollout may have replaced the first values already.
+    this.#next ??= first
     this.#wanted = this.#offered
     for (;;) {
       this.#applied = this.#next ?? this.#wanted
       this.#next = undefined
       this.#isUnprobed = false
       this.#program = this.#options.spawn(this.#applied)
-      rolling?.started()
-      if (this.#program.hasStarted) this.#startTrial(this.#program)
+      if (this.#program.hasStarted && follower) follower.started()
+      else if (this.#program.hasStarted) this.#startTrial(this.#program)
       const code = await this.#program.exited
       const wasTerminated = this.#terminated !== undefined
-      this.#leaveQueue()
       if (!wasTerminated) this.#judgeExit(this.#program, code)
       if (!wasTerminated && this.#program.hasOrphans) {
         this.#terminate(this.#program, this.#stoppedBy === undefined || killsAfterStop)
       }
       await this.#terminated
       this.#terminated = undefined
-      const isRestart = rolling === undefined ? wasTerminated : this.#next !== undefined
+      const isRestart = follower === undefined ? wasTerminated : this.#next !== undefined
       if (isRestart && this.#stoppedBy === undefined) continue
       this.#program = undefined
       this.#quiet.cancel()
@@ -126,7 +131,7 @@ export class Supervisor {
   /** Sets the environment, which a running program gets after the quiet period. */
   offer(environment: Environment): void {
     this.#offered = environment
-    if (this.#program !== undefined) this.#quiet.touch()
+    if (this.#program !== undefined && this.#options.follower === undefined) this.#quiet.touch()
   }
 
   /** Drops the pending change, which was only a step on the way to an unusable state. */
@@ -138,34 +143,39 @@ export class Supervisor {
   receive(signal: NodeJS.Signals): void {
     if (stopRequests.includes(signal)) {
       this.#stoppedBy = signal
-      if (this.#options.isProbeMissing?.()) this.#options.rolling?.abandon()
-      this.#options.rolling?.stop()
-      this.#leaveQueue()
+      this.#options.follower?.stop(this.#options.isProbeMissing?.())
     }
     this.#requestedCodes.add(128 + constants.signals[signal])
     // Many programs take a second SIGTERM as a request to skip their cleanup.
     if (signal !== 'SIGTERM' || this.#terminated === undefined) this.#program?.forward(signal)
   }
 
-  /** Stops the program for the rollout, and then starts `next` or else exits. */
-  replace(next: Environment | undefined): void {
-    if (this.#program === undefined || this.#terminated !== undefined) return
+  /** Restarts the program with the values that a rollout has chosen. */
+  replace(next: Environment): void {
     this.#next = next
-    this.#leaveQueue()
-    this.#terminate(this.#program, true)
+    if (this.#program === undefined || this.#terminated !== undefined) return
+    this.#restart(this.#program, next)
+  }
+
+  /** Returns whether the probe cannot be run. A rolling instance then exits, or it would hold up its fleet. */
+  blameProbe(): boolean {
+    const { follower, isProbeMissing, report } = this.#options
+    if (!isProbeMissing?.()) return false
+    report(missingProbeProblem)
+    this.#isUnprobed = true
+    follower?.stop(true)
+    if (follower && this.#program && !this.#terminated) this.#terminate(this.#program, true)
+    return true
   }
 
   /** Applies the wanted environment, if the program is free to take it. */
-  apply(): void {
-    const { onChange, rolling, report } = this.#options
+  #apply(): void {
+    const { onChange, report } = this.#options
     const program = this.#program
     // A restart that is under way picks up the change.
     if (program === undefined || this.#terminated !== undefined) return
-    // The other instances wait for the outcome of a trial, so a rollout does not cut it short.
-    if (rolling && this.#trial && !this.#queued && !rolling.interrupt(this.#wanted)) return
     const names = changedNames(this.#applied, this.#wanted).join(', ')
     if (names === '') {
-      this.#leaveQueue()
       this.#applied = this.#wanted
       if (this.#trial === undefined) this.#pass(this.#applied)
     }
@@ -177,18 +187,7 @@ export class Supervisor {
       if (this.#trial === undefined) this.#startTrial(program)
     } else if (this.#stoppedBy !== undefined) {
       report(`not restarting after ${this.#stoppedBy}: changed ${names}`)
-    } else if (rolling === undefined) {
-      this.#restart(program, this.#wanted)
-    } else if (this.#queued === undefined) {
-      report(`waiting for a turn: changed ${names}`)
-      this.#queued = new AbortController()
-      const onTurn = (change: Environment): void => {
-        this.#queued = undefined
-        this.#next = change
-        this.#restart(program, change)
-      }
-      void rolling.take(() => this.#wanted, this.#queued.signal, onTurn)
-    } else rolling.reconsider(this.#wanted)
+    } else this.#restart(program, this.#wanted)
   }
 
   #restart(program: Program, environment: Environment): void {
@@ -199,7 +198,7 @@ export class Supervisor {
   }
 
   #startTrial(program: Program): void {
-    const { readiness, rolling } = this.#options
+    const { readiness } = this.#options
     const tried = this.#applied
     if (readiness === undefined) {
       this.#pass(tried)
@@ -208,10 +207,7 @@ export class Supervisor {
     this.#trial = new AbortController()
     const { signal } = this.#trial
     const onOverdue = (reason: string): void => {
-      if (this.#stoppedBy !== undefined) return
-      if (this.#options.isProbeMissing?.()) this.#blameProbe()
-      else if (rolling) rolling.overdue(reason)
-      else this.#fail(reason)
+      if (this.#stoppedBy === undefined && !this.blameProbe()) this.#fail(reason)
     }
     void readiness(tried, signal, onOverdue).then(() => {
       if (signal.aborted) return
@@ -221,53 +217,41 @@ export class Supervisor {
       const wasSignaled = changedNames(tried, this.#applied).length > 0
       this.#pass(wasSignaled ? tried : this.#applied)
       if (wasSignaled) this.#startTrial(program)
-      else if (this.#wanted !== this.#applied) this.apply()
+      else if (this.#wanted !== this.#applied) this.#apply()
     })
-  }
-
-  #blameProbe(): void {
-    const { rolling, report } = this.#options
-    report(missingProbeProblem)
-    this.#isUnprobed = true
-    if (rolling === undefined) return
-    // An instance that can never be ready would hold up its fleet.
-    rolling.abandon()
-    this.replace(undefined)
   }
 
   /** Handles an exit that this supervisor did not cause. */
   #judgeExit({ hasStarted }: Program, code: number): void {
+    const { follower } = this.#options
     const wasReady = hasStarted && this.#trial === undefined
     this.#endTrial()
     if (this.#stoppedBy !== undefined || this.#requestedCodes.has(code)) return
-    const isFailure = this.#options.rolling?.minds(code) ?? (!wasReady && code !== 0)
-    const when = wasReady ? 'within a minute of its start' : 'before it was ready'
-    if (!hasStarted) this.#fail('the program could not be started')
-    else if (isFailure) this.#fail(`the program exited with code ${code} ${when}`)
+    const when = follower ? '' : ' before it was ready'
+    const reason = hasStarted
+      ? `the program exited with code ${code}${when}`
+      : 'the program could not be started'
+    const isFailure = !hasStarted || code !== 0
+    if (follower) {
+      if (isFailure || !follower.mayFinish) this.#next = follower.failed(reason)?.values
+      else follower.finished()
+      if (this.#next === undefined) follower.stop()
+    } else if (!wasReady && isFailure) this.#fail(reason)
     else if (!wasReady) this.#pass(this.#applied)
-    else if (code === 0) this.#options.rolling?.finished()
   }
 
   #pass(environment: Environment): void {
     this.#isUnprobed = false
-    if (this.#options.rolling?.ready(environment) === false) return
     this.#options.onApplied?.(environment)
   }
 
   #fail(reason: string): void {
-    const { rolling, onFailed } = this.#options
-    if (rolling) this.#next = rolling.failed(reason)
-    else if (!this.#isUnprobed) onFailed?.(this.#applied, reason)
+    if (!this.#isUnprobed) this.#options.onFailed?.(this.#applied, reason)
   }
 
   #endTrial(): void {
     this.#trial?.abort()
     this.#trial = undefined
-  }
-
-  #leaveQueue(): void {
-    this.#queued?.abort()
-    this.#queued = undefined
   }
 
   #terminate(program: Program, mayKill: boolean): void {

@@ -4,6 +4,8 @@
 import { parseJson } from '../../../base/encoding/parse-json.js'
 import { abridge } from '../../../base/encoding/quoting.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
+import { type Fields, isCount, isObject } from './json-fields.js'
+import { encodeMember, type MemberStatus, parseMember } from './member-status.js'
 
 /** `length` counts UTF-16 code units. A longer host name or reason is shortened. */
 const reportLimits = { length: 32_768, prefixes: 100, hostBytes: 255, reasonBytes: 1024 }
@@ -48,11 +50,32 @@ export interface InstanceReport {
   /** Absent until the instance uses a state from the cluster, as opposed to its cache. */
   readonly running?: SettingsState | undefined
   readonly rejected?: Rejection | undefined
-  /** The instance has stopped, and has left the report for the sake of its rejection. */
+  /** The instance has stopped, and this is its last report. */
   readonly exited?: boolean | undefined
+  /** Present if the instance takes part in rollouts. */
+  readonly member?: MemberStatus | undefined
 }
 
 export type ParsedReport = { readonly report: InstanceReport } | { readonly problem: string }
+
+/** Whether the instance has stopped without a sign of failure. */
+export function hasLeftCleanly({ exited, rejected, member }: InstanceReport): boolean {
+  return exited === true && rejected === undefined && member?.health !== 'down'
+}
+
+export function isSameMark(a: PrefixMark, b: PrefixMark | undefined): boolean {
+  return a.keys === b?.keys && a.modRevision === b.modRevision
+}
+
+/** Whether they are the same keys, which may have been read at different revisions. */
+export function isSameState(a: SettingsState, b: SettingsState | undefined): boolean {
+  return a.marks.every((mark, at) => isSameMark(mark, b?.marks[at]))
+}
+
+/** Keeps the known fields, in a fixed order. */
+export function normalizedState({ revision, marks }: SettingsState): SettingsState {
+  return { revision, marks: marks.map(({ keys, modRevision }) => ({ keys, modRevision })) }
+}
 
 export function markOf(entries: Iterable<{ readonly modRevision: number }>): PrefixMark {
   let [keys, modRevision] = [0, 0]
@@ -77,7 +100,9 @@ export function stateOf(snapshot: {
  */
 export function encodeReport(report: InstanceReport): string {
   const { prefixes, rejected } = report
-  const text = JSON.stringify({ format: currentFormat('instanceReport'), ...normalized(report) })
+  const member = report.member && encodeMember(report.member)
+  const format = currentFormat('instanceReport')
+  const text = JSON.stringify({ format, ...normalized(report), member })
   if (text.length <= reportLimits.length && prefixes.length <= reportLimits.prefixes) return text
   if (rejected?.key !== undefined) {
     return encodeReport({ ...report, rejected: { ...rejected, key: undefined } })
@@ -94,24 +119,21 @@ export function parseReport(text: string): ParsedReport {
   if (json.format > currentFormat('instanceReport')) {
     return { problem: newerFormatProblem('the key', 'instanceReport', json.format) }
   }
-  return isReport(json) ? { report: normalized(json) } : { problem: 'damaged instance report' }
+  if (!isReport(json)) return { problem: 'damaged instance report' }
+  return { report: { ...normalized(json), member: parseMember(json.member) } }
 }
 
 /** Keeps the known fields, in a fixed order and within their limits. */
 function normalized(report: InstanceReport): InstanceReport {
   const { host, pid, prefixes, exact, running, rejected, exited } = report
-  const state = ({ revision, marks }: SettingsState): SettingsState => ({
-    revision,
-    marks: marks.map(({ keys, modRevision }) => ({ keys, modRevision })),
-  })
   return {
     host: abridge(host, reportLimits.hostBytes),
     pid,
     prefixes,
     exact: exact || undefined,
-    running: running && state(running),
+    running: running && normalizedState(running),
     rejected: rejected && {
-      ...state(rejected),
+      ...normalizedState(rejected),
       key: rejected.key,
       reason: abridge(rejected.reason, reportLimits.reasonBytes),
       cause: rejected.cause,
@@ -119,8 +141,6 @@ function normalized(report: InstanceReport): InstanceReport {
     exited: exited || undefined,
   }
 }
-
-type Fields = Readonly<Record<string, unknown>>
 
 function isReport(json: Fields): json is Fields & InstanceReport {
   const { host, pid, prefixes, exact, running, rejected, exited } = json
@@ -147,7 +167,7 @@ function isRejection(json: unknown, prefixCount: number): boolean {
   )
 }
 
-export function isState(json: unknown, prefixCount: number): json is Fields {
+export function isState(json: unknown, prefixCount: number): json is Fields & SettingsState {
   return (
     isObject(json) &&
     isCount(json.revision) &&
@@ -155,12 +175,4 @@ export function isState(json: unknown, prefixCount: number): json is Fields {
     json.marks.length === prefixCount &&
     json.marks.every((mark) => isObject(mark) && isCount(mark.keys) && isCount(mark.modRevision))
   )
-}
-
-export function isObject(json: unknown): json is Fields {
-  return typeof json === 'object' && json !== null
-}
-
-export function isCount(json: unknown): json is number {
-  return Number.isSafeInteger(json) && (json as number) >= 0
 }

@@ -1,6 +1,11 @@
 // Compares an instance's report with the stored settings. Also runs in the browser.
 
-import type { InstanceReport, PrefixMark, SettingsState } from './instance-report.js'
+import {
+  type InstanceReport,
+  isSameMark,
+  type PrefixMark,
+  type SettingsState,
+} from './instance-report.js'
 
 /** `unknown` means that the reader may read none of the instance's prefixes. */
 export type InstanceState = 'current' | 'behind' | 'rejecting' | 'unknown'
@@ -45,10 +50,6 @@ export function judgeInstance(
     ({ mark, settledAt, at }) => hasMark(running, at, mark) || hasReached(settledAt),
   )
   return isCurrent ? 'current' : 'behind'
-}
-
-export function isSameMark(a: PrefixMark, b: PrefixMark | undefined): boolean {
-  return a.keys === b?.keys && a.modRevision === b.modRevision
 }
 
 function hasMark({ marks }: SettingsState, index: number, mark: PrefixMark): boolean {

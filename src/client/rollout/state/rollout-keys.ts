@@ -1,4 +1,4 @@
-// Instances take turns through keys among their reports, so that they need no further permission.
+// A fleet keeps its record among its reports, so that it needs no further permission.
 // Also runs in the browser.
 
 /** Holds the {@link rolloutFolder} of every fleet. */
@@ -13,11 +13,6 @@ export function rolloutFolder(reportFolder: string, digest: string): string {
 
 export function isRolloutKey(key: string): boolean {
   return /\.rollout\/[\da-f]{16}\//.test(key)
-}
-
-/** With such a key, an instance says that its probes fail with the last good values. */
-export function isDownKey(key: string): boolean {
-  return /\.rollout\/[\da-f]{16}\/down\//.test(key)
 }
 
 /** The key of a fleet's record, in its {@link rolloutFolder}. */

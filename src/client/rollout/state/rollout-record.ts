@@ -1,118 +1,93 @@
-// The JSON in which a fleet remembers its rollout. A fleet is the instances that have the same report
-// prefix and the same list of prefixes. It holds no value of a setting, nor a hash of one.
+// The JSON in which a fleet keeps its rollout. A fleet is the rolling instances that have the same
+// report prefix and the same list of prefixes. It holds no value of a setting, nor a hash of one.
 // Also runs in the browser.
 
 import { parseJson } from '../../../base/encoding/parse-json.js'
 import { abridge } from '../../../base/encoding/quoting.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
-import { isCount, isObject, isState, type SettingsState } from './instance-report.js'
+import { isState, normalizedState, type SettingsState } from './instance-report.js'
+import { type Fields, isCount, isListOf, isObject, isText } from './json-fields.js'
+import { maxReasonBytes } from './member-status.js'
 
-/** `length` counts UTF-16 code units. A longer host name or reason is shortened. */
-export const recordLimits = {
-  length: 131_072,
-  worked: 4,
-  attempts: 4,
-  idLength: 64,
-  hostBytes: 255,
-  reasonBytes: 1024,
-}
-
-/** Begins the ID of an attempt whose program has been ready, see {@link readyId}. Its key holds no turn. */
-export const readyPrefix = 'ready-'
-
-/** A run of the program with the candidate that has no outcome yet. */
-export interface Attempt {
-  /** The name of its leased key. Without that key, the attempt is unfinished. */
-  readonly id: string
-  readonly host: string
-  readonly pid: number
-  /** `turn` has stopped a running program, and `start` has not. `stopped` is known to be unfinished. */
-  readonly phase: 'turn' | 'start' | 'stopped'
-}
-
-/** The rejection of a candidate. */
-export interface Verdict {
-  /** The program `failed` before it was ready, `crashed` afterward, or two attempts are `unfinished` before that. */
-  readonly kind: 'failed' | 'crashed' | 'unfinished'
-  readonly reason: string
-  /** The instance that failed, if known. */
-  readonly host?: string | undefined
-  readonly pid?: number | undefined
-}
-
-/** The newest change that an instance has tried. A rewrite of the same values keeps its `state`. */
-export interface Candidate {
-  readonly state: SettingsState
-  /** Those since the last success, oldest first. */
-  readonly attempts: readonly Attempt[]
-  /** How long the first program took to become ready with it. */
-  readonly readyMs?: number | undefined
-  readonly verdict?: Verdict | undefined
-  /** The revision at which a verdict was last lifted. A failure reported up to then no longer counts. */
-  readonly liftedAt?: number | undefined
-  /** A host on which the last good values have failed too. Its next start tries the candidate first. */
-  readonly stranded?: string | undefined
-}
+/** `length` counts UTF-16 code units. `wave` also limits the invitations. */
+export const recordLimits = { length: 131_072, wave: 250 }
 
 /**
- * A copy from another cluster can name revisions of another history. So a client that reads the keys at
- * a state's revision must compare their marks with the state's.
+ * One set of values. It keeps its ID when the same values are written again. A record from another
+ * cluster can name revisions of another history, so whoever reads the keys must compare their marks.
  */
+export interface Version {
+  readonly id: number
+  readonly state: SettingsState
+}
+
+export interface Failure {
+  /** Quotes no value. */
+  readonly reason: string
+  /** The name of the report of the instance that failed, if known. */
+  readonly instance?: string | undefined
+}
+
+const haltCauses = ['failed', 'lost', 'inconclusive'] as const
+
+/**
+ * - `failed`: an instance failed with the change, and then became ready without it.
+ * - `lost`: two admitted instances vanished.
+ * - `inconclusive`: the stable values failed too, in each repetition of the trial.
+ */
+export type HaltCause = (typeof haltCauses)[number]
+
+export type Stage =
+  /** One instance runs the change alone. */
+  | { readonly name: 'baking' }
+  /** The change is proven, and the others follow in waves. */
+  | { readonly name: 'spreading' }
+  /** An instance has failed, and is returning to the stable values. */
+  | { readonly name: 'checking'; readonly failure: Failure }
+  /** The stable values have failed too. The trial begins again once the fleet is healthy. */
+  | { readonly name: 'paused'; readonly failure: Failure }
+  /** Only a retry, a promotion or another change ends this. */
+  | { readonly name: 'halted'; readonly failure: Failure; readonly cause: HaltCause }
+
+export interface Trial {
+  readonly id: number
+  readonly version: Version
+  readonly stage: Stage
+  /** How many admitted instances have vanished. */
+  readonly lost: number
+  /** How many inconclusive trials of this version came directly before. */
+  readonly repeats: number
+}
+
+/** Asks an instance whether it is alive, because the report of one that was killed stays for a while. */
+export interface Invitation {
+  readonly id: number
+  readonly instance: string
+}
+
 export interface RolloutRecord {
   readonly prefixes: readonly string[]
-  /** The newest state that an instance has run with for a minute, or finished a job with. */
-  readonly good?: SettingsState | undefined
-  /** The later states that an instance was ready with and that have not failed, newest first. */
-  readonly worked: readonly SettingsState[]
-  /** Read it through {@link firstFailureOf}. */
-  readonly failure?: SettingsState | undefined
-  /** Whether `failure` came after readiness. It outlasts the verdict, which a new candidate replaces. */
-  readonly isFailureLate?: boolean | undefined
-  readonly candidate?: Candidate | undefined
+  /** What every process starts with. */
+  readonly stable: Version
+  readonly trial?: Trial | undefined
+  readonly invited: readonly Invitation[]
+  /** The instances that are admitted to the {@link targetOf}, by the names of their reports. */
+  readonly wave: readonly string[]
 }
 
-/** A stored record may list the attempts that were ready separately. */
-interface StoredJson extends RolloutRecord {
-  readonly candidate?: Candidate & { readonly readyAttempts?: readonly Attempt[] }
-}
-
+/** A record in format 1 can lack a stable version, and then counts as absent. */
 export type ParsedRecord =
-  | { readonly record: RolloutRecord }
+  | { readonly record: RolloutRecord | undefined }
   | { readonly problem: string; readonly isNewer?: boolean }
 
-/** The ID names the state, because the attempts beside a rejected candidate are about its fallbacks. */
-export function readyId({ revision }: SettingsState, unique: string): string {
-  return `${readyPrefix}${revision}-${unique}`
+/** Whether the trial is admitting instances. */
+export function isRunning(trial: Trial | undefined): boolean {
+  return trial?.stage.name === 'baking' || trial?.stage.name === 'spreading'
 }
 
-export function readyAttemptsAt(state: SettingsState, attempts: readonly Attempt[]): Attempt[] {
-  return attempts.filter(({ id }) => id.startsWith(readyId(state, '')))
-}
-
-export function wasReady({ id }: Attempt): boolean {
-  return id.startsWith(readyPrefix)
-}
-
-/** The newest state that some instance ran well with. */
-export function ranWellOf({ worked, good }: RolloutRecord): SettingsState | undefined {
-  return worked[0] ?? good
-}
-
-/** The first state that failed after {@link ranWellOf}. */
-export function firstFailureOf(record: RolloutRecord): SettingsState | undefined {
-  const { failure, candidate } = record
-  const ranWellAt = ranWellOf(record)?.revision ?? 0
-  // If the first failure has run well after all, a later rejection takes its place.
-  const failures = [failure, candidate?.verdict && candidate.state]
-  return failures.find((state) => state && state.revision > ranWellAt)
-}
-
-/** Whether {@link firstFailureOf} came after the program was ready. */
-export function isFirstFailureLate(record: RolloutRecord): boolean {
-  const first = firstFailureOf(record)
-  if (first === undefined) return false
-  if (first === record.failure) return record.isFailureLate === true
-  return record.candidate?.verdict?.kind === 'crashed'
+/** The version to which an admitted instance switches. */
+export function targetOf({ stable, trial }: RolloutRecord): Version {
+  return trial && isRunning(trial) ? trial.version : stable
 }
 
 /** Equal records have equal text. */
@@ -126,100 +101,105 @@ export function encodeRecord(record: RolloutRecord): string {
  */
 export function parseRecord(text: string, writtenAt: number): ParsedRecord {
   const json = text.length <= recordLimits.length ? parseJson(text) : undefined
-  if (isObject(json) && isCount(json.format) && json.format > currentFormat('rolloutRecord')) {
-    return { problem: newerFormatProblem('the key', 'rolloutRecord', json.format), isNewer: true }
+  const damaged = { problem: 'damaged rollout record' }
+  if (!isObject(json) || !isCount(json.format) || !isListOf(json.prefixes, isText)) {
+    return newerThan(json) ?? damaged
   }
-  if (!isRecord(json)) return { problem: 'damaged rollout record' }
-  const { good, worked, failure } = json
-  const candidate = json.candidate && {
-    ...json.candidate,
-    attempts: [...json.candidate.attempts, ...(json.candidate.readyAttempts ?? [])],
+  const record = json.format === 1 ? fromFormat1(json, json.prefixes.length) : json
+  if (record === undefined) return { record }
+  if (record.format !== currentFormat('rolloutRecord') || !isRecord(record, json.prefixes.length)) {
+    return newerThan(json) ?? damaged
   }
-  const revisions = [good, ...worked, failure, candidate?.state].map((each) => each?.revision)
-  return [...revisions, candidate?.liftedAt].some((revision = 0) => revision >= writtenAt)
+  return [record.stable, record.trial?.version].some(
+    (each) => each && each.state.revision >= writtenAt,
+  )
     ? { problem: 'a rollout record from another cluster' }
-    : { record: normalized({ ...json, candidate }) }
+    : { record: normalized(record) }
+}
+
+function newerThan(json: unknown): ParsedRecord | undefined {
+  const format = isObject(json) && json.format
+  if (!isCount(format) || format <= currentFormat('rolloutRecord')) return undefined
+  return { problem: newerFormatProblem('the key', 'rolloutRecord', format), isNewer: true }
+}
+
+/** The proven state, or else the oldest that has worked, becomes stable. A verdict halts its candidate. */
+function fromFormat1(json: Fields, prefixCount: number): Fields | undefined {
+  const { prefixes, good, worked, candidate } = json
+  const state = good ?? (Array.isArray(worked) ? worked.at(-1) : undefined)
+  if (state === undefined) return undefined
+  if (!isState(state, prefixCount)) return json
+  const stable = { id: state.revision, state }
+  const record = { format: 2, prefixes, stable, invited: [], wave: [] }
+  const { state: tried, verdict }: Fields = isObject(candidate) ? candidate : {}
+  if (!isObject(verdict) || !isState(tried, prefixCount) || tried.revision <= stable.id)
+    return record
+  // Format 1 does not say whether the stable values were tried, so nothing may be undone on its word.
+  const cause = verdict.kind === 'unfinished' ? 'lost' : 'inconclusive'
+  const stage = { name: 'halted', cause, failure: { reason: verdict.reason } }
+  const id = tried.revision
+  return { ...record, trial: { id, version: { id, state: tried }, stage, lost: 0, repeats: 0 } }
 }
 
 /** Keeps the known fields, in a fixed order and within their limits. */
-function normalized(record: RolloutRecord): RolloutRecord {
-  const { prefixes, good, worked, failure, isFailureLate, candidate } = record
-  const state = ({ revision, marks }: SettingsState): SettingsState => ({
-    revision,
-    marks: marks.map(({ keys, modRevision }) => ({ keys, modRevision })),
-  })
-  const verdict = candidate?.verdict
+function normalized({ prefixes, stable, trial, invited, wave }: RolloutRecord): RolloutRecord {
+  const version = ({ id, state }: Version): Version => ({ id, state: normalizedState(state) })
   return {
     prefixes,
-    good: good && state(good),
-    worked: worked.map(state),
-    failure: failure && state(failure),
-    isFailureLate: isFailureLate === true || undefined,
-    candidate: candidate && {
-      state: state(candidate.state),
-      attempts: candidate.attempts.slice(-recordLimits.attempts).map(({ id, host, pid, phase }) => {
-        return { id, host: abridge(host, recordLimits.hostBytes), pid, phase }
-      }),
-      readyMs: candidate.readyMs,
-      verdict: verdict && {
-        kind: verdict.kind,
-        reason: abridge(verdict.reason, recordLimits.reasonBytes),
-        host: verdict.host && abridge(verdict.host, recordLimits.hostBytes),
-        pid: verdict.pid,
-      },
-      liftedAt: candidate.liftedAt,
-      stranded: candidate.stranded && abridge(candidate.stranded, recordLimits.hostBytes),
+    stable: version(stable),
+    trial: trial && {
+      id: trial.id,
+      version: version(trial.version),
+      stage: normalizedStage(trial.stage),
+      lost: trial.lost,
+      repeats: trial.repeats,
     },
+    invited: invited.map(({ id, instance }) => ({ id, instance })),
+    wave,
   }
 }
 
-function isRecord(json: unknown): json is StoredJson {
-  if (!isObject(json) || json.format !== currentFormat('rolloutRecord')) return false
-  const { prefixes, good, worked, failure, candidate } = json
-  if (!Array.isArray(prefixes) || !prefixes.every((each) => typeof each === 'string')) return false
-  const fits = (state: unknown): boolean => isState(state, prefixes.length)
+function normalizedStage(stage: Stage): Stage {
+  if (stage.name === 'baking' || stage.name === 'spreading') return { name: stage.name }
+  const { reason, instance } = stage.failure
+  const failure = { reason: abridge(reason, maxReasonBytes), instance }
+  return stage.name === 'halted'
+    ? { name: stage.name, failure, cause: stage.cause }
+    : { name: stage.name, failure }
+}
+
+function isRecord(json: Fields, prefixCount: number): json is Fields & RolloutRecord {
+  const { stable, trial, invited, wave } = json
+  const isVersion = (each: unknown): boolean =>
+    isObject(each) && isCount(each.id) && isState(each.state, prefixCount)
   return (
-    Array.isArray(worked) &&
-    worked.length <= recordLimits.worked &&
-    worked.every(fits) &&
-    [good, failure].every((state) => state === undefined || fits(state)) &&
-    (candidate === undefined ||
-      (isObject(candidate) &&
-        fits(candidate.state) &&
-        [candidate.attempts, candidate.readyAttempts ?? []].every(
-          (list) => Array.isArray(list) && list.every(isAttempt),
-        ) &&
-        [candidate.readyMs, candidate.liftedAt].every(isOptionalCount) &&
-        isOptionalText(candidate.stranded) &&
-        (candidate.verdict === undefined || isVerdict(candidate.verdict))))
+    isVersion(stable) &&
+    isListOf(invited, isInvitation) &&
+    isListOf(wave, isText) &&
+    (trial === undefined ||
+      (isObject(trial) &&
+        [trial.id, trial.lost, trial.repeats].every(isCount) &&
+        isVersion(trial.version) &&
+        isStage(trial.stage)))
   )
 }
 
-function isAttempt(json: unknown): boolean {
+function isInvitation(json: unknown): json is Invitation {
+  return isObject(json) && isCount(json.id) && isText(json.instance)
+}
+
+function isStage(json: unknown): boolean {
+  if (!isObject(json)) return false
+  const { name, failure, cause } = json
+  if (name === 'baking' || name === 'spreading') return true
+  const isKnown =
+    name === 'halted'
+      ? haltCauses.some((each) => each === cause)
+      : name === 'checking' || name === 'paused'
   return (
-    isObject(json) &&
-    typeof json.id === 'string' &&
-    json.id.length <= recordLimits.idLength &&
-    typeof json.host === 'string' &&
-    isCount(json.pid) &&
-    ['turn', 'start', 'stopped'].some((phase) => phase === json.phase)
+    isKnown &&
+    isObject(failure) &&
+    isText(failure.reason) &&
+    (failure.instance === undefined || isText(failure.instance))
   )
-}
-
-function isVerdict(json: unknown): boolean {
-  return (
-    isObject(json) &&
-    ['failed', 'crashed', 'unfinished'].some((kind) => kind === json.kind) &&
-    typeof json.reason === 'string' &&
-    isOptionalText(json.host) &&
-    isOptionalCount(json.pid)
-  )
-}
-
-function isOptionalCount(json: unknown): boolean {
-  return json === undefined || isCount(json)
-}
-
-function isOptionalText(json: unknown): boolean {
-  return json === undefined || typeof json === 'string'
 }

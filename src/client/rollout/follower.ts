@@ -1,0 +1,435 @@
+import { abortable, type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
+import { configurationError, invariant } from '../../base/errors/errors.js'
+import { changeRevisionOf, unusableValuesWarning } from '../config/change-revision.js'
+import type { LivePrefixes } from '../config/live-prefixes.js'
+import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
+import { Checkup, type HealthRules } from './checkup.js'
+import { decideStart, type Knowledge } from './first-values.js'
+import type { FleetOptions } from './fleet-keys.js'
+import { FleetLink } from './fleet-link.js'
+import { loneFleetCheck } from './lone-fleet.js'
+import type { Probe } from './readiness.js'
+import type { Departure, Reporter } from './reporter.js'
+import { isServing, type MemberFailure, type MemberStatus } from './state/member-status.js'
+import { isRunning, targetOf } from './state/rollout-record.js'
+import { type Choice, choiceOf, type RecordView } from './versions.js'
+
+/** How long a start waits for the record, and for an admission if a change is pending. */
+const patienceMs = 5000
+/** Each step of the remaining bake time costs a write. */
+const bakeStepMs = 5000
+
+export interface FollowerOptions<Values> extends FleetOptions, HealthRules {
+  readonly reporter: Reporter
+  readonly probe: Probe<Values> | undefined
+  /** Throws if the snapshot is unusable. */
+  valuesOf(snapshot: PrefixSnapshot): Values | Promise<Values>
+  isSame(a: Values, b: Values): boolean
+  /** Stops the program and starts it with these values. The owner then calls {@link Follower.started}. */
+  replace(next: Choice<Values>): void
+  /** Asked when the program is down. Returns true if the probe is at fault, and the owner is exiting. */
+  blamesProbe?(): boolean
+  /** Receives the stored values while they are rejected, here or by the fleet, and otherwise nothing. */
+  onRejection?(rejection: { snapshot: PrefixSnapshot; reason: string } | undefined): void
+  onWarning(message: string): void
+}
+
+/** One start of the program. */
+interface Run<Values> {
+  readonly choice: Choice<Values>
+  readonly checkup: Checkup
+  /** It has replaced a program that was running. */
+  readonly isSwitch: boolean
+  /** As of the last update. */
+  wasServing: boolean
+  wasDown: boolean
+}
+
+/**
+ * One instance's part in its fleet. It starts with the stable values, switches when it is admitted,
+ * returns to them after a failure, and reports its health. It never asks why a program failed.
+ */
+export class Follower<Values> {
+  readonly #options: FollowerOptions<Values>
+  readonly #link: FleetLink<Values>
+  readonly #checkFleets: () => void
+  /** Aborts once the first values are chosen. */
+  readonly #chosen = new CancelSource()
+  #live: LivePrefixes | undefined
+  #offered: Choice<Values> | undefined
+  #cached: Choice<Values> | undefined
+  #knowledge: Knowledge<Values> = { kind: 'unread' }
+  #isOverdue = false
+  #run: Run<Values> | undefined
+  /** How long the last start with the stable values took. */
+  #usualMs: number | undefined
+  #accepts: number | undefined
+  #failure: MemberFailure | undefined
+  /** Set from a failure in a trial until the stable values have passed or failed. */
+  #isChecking = false
+  #recoveredIn: number | undefined
+  #presence: 'present' | 'idle' | 'stopping' = 'present'
+  #departure: Departure = 'announce'
+  #closing: Promise<void> | undefined
+
+  constructor(options: FollowerOptions<Values>) {
+    const { calls, under, prefixes, reporter, onWarning } = options
+    this.#options = options
+    this.#checkFleets = loneFleetCheck(calls, under, prefixes, onWarning)
+    this.#link = new FleetLink({
+      ...options,
+      name: reporter.name,
+      atHand: () => [this.#live?.snapshot, this.#run?.choice.snapshot, this.#live?.kept],
+      valuesOf: (snapshot) => this.#valuesOf(snapshot),
+      running: () => this.#run?.choice.snapshot,
+      onKnowledge: (knowledge) => this.#learn(knowledge),
+      onDenied: () => this.#losePatience(),
+    })
+  }
+
+  /** The stable values, or the last ones that were. */
+  get stable(): Choice<Values> | undefined {
+    return choiceOf(this.#view?.stable) ?? this.#cached
+  }
+
+  /** For a start whose stored keys are rejected. */
+  standIn(): Promise<PrefixSnapshot | undefined> {
+    return this.#link.readStable()
+  }
+
+  /** Takes each snapshot that the instance accepts, with its values. */
+  offer(offered: Choice<Values>): void {
+    this.#offered = offered
+  }
+
+  /** Call when `LivePrefixes` has a new current snapshot, or has rejected one. */
+  refresh(): void {
+    const live = this.#live
+    if (live === undefined || (live.snapshot.fromCache && live.error === undefined)) return
+    this.#link.setStored(live.error === undefined ? live.snapshot : undefined)
+    this.#update()
+  }
+
+  /**
+   * Resolves with the first values. Call it after an offer.
+   * @throws MetastoreError `configuration-invalid` if there are none, or the reason of `signal`
+   */
+  async start(live: LivePrefixes, signal: CancelSignal): Promise<Choice<Values>> {
+    const { kept } = live
+    const values = kept && (await this.#valuesOf(kept, live))
+    if (kept && values !== undefined) this.#cached = { snapshot: kept, values }
+    this.#live = live
+    const chosen = new Promise((resolve) => this.#chosen.addEventListener('abort', resolve))
+    this.refresh()
+    // A start from the cache has already waited for the cluster.
+    if (live.snapshot.fromCache && live.error === undefined) this.#losePatience()
+    const timer = this.#options.clock.schedule(patienceMs, () => this.#losePatience())
+    await abortable(chosen, signal).finally(() => timer.cancel())
+    if (this.#run === undefined) throw this.#chosen.reason
+    return this.#run.choice
+  }
+
+  /** The program has started with the values that were last chosen. */
+  started(): void {
+    if (this.#presence === 'stopping') return
+    this.#run?.checkup.start(this.#isChecking ? this.#usualMs : undefined)
+  }
+
+  /** The program has failed. Returns the values to start it with, if there are better ones. */
+  failed(reason: string): Choice<Values> | undefined {
+    const run = this.#run
+    if (run === undefined || this.#presence === 'stopping') return undefined
+    run.checkup.fail(reason)
+    const next = this.#leave(run, reason)
+    this.#update()
+    return next
+  }
+
+  /** The process is exiting after a failure, and so cannot return. In a trial, it counts as lost. */
+  crashed(reason: string): void {
+    const run = this.#run
+    if (run === undefined || this.#presence === 'stopping') return
+    run.checkup.fail(reason)
+    this.#observe(run)
+    void this.close()
+  }
+
+  /** Whether an exit with 0 is a finished job. A value that makes a service exit at once is not. */
+  get mayFinish(): boolean {
+    const run = this.#run
+    return run !== undefined && (!run.isSwitch || isServing(run.checkup) || this.#isStable(run))
+  }
+
+  /** The program has finished its job. */
+  finished(): void {
+    this.#run?.checkup.finish()
+    this.#update()
+  }
+
+  /** The process is about to exit. Resolves once the fleet knows, or it has taken too long. */
+  async idle(): Promise<void> {
+    if (this.#presence !== 'present') return
+    this.#presence = 'idle'
+    this.#update()
+    if (this.#view?.record.trial === undefined) return
+    await this.#options.reporter.flushed()
+    await this.#link.finish()
+  }
+
+  /** The process has not exited after all. */
+  resume(): void {
+    if (this.#presence !== 'idle') return
+    this.#presence = 'present'
+    this.#update()
+  }
+
+  /**
+   * Takes no further values, because the instance is stopping.
+   * @param isBlameless says that an unhealthy program is no sign of bad values
+   */
+  stop(isBlameless = false): void {
+    if (this.#presence === 'stopping') return
+    const run = this.#run
+    const record = this.#view?.record
+    this.#presence = 'stopping'
+    this.#accepts = undefined
+    this.#chosen.abort(undefined)
+    run?.checkup.end()
+    // A liveness probe may be the cause, so the coordinator must count such an instance as lost.
+    const isSuspect = run && this.#isOnTrial(run) && !run.checkup.isHealthy && !isBlameless
+    const matters =
+      record?.trial !== undefined || record?.wave.includes(this.#options.reporter.name)
+    if (isSuspect && this.#failure?.trial !== record?.trial?.id) this.#departure = 'vanish'
+    else if (matters) this.#departure = 'linger'
+    if (this.#live !== undefined) this.#publish()
+  }
+
+  /** Leaves the fleet and closes the reporter. Idempotent. */
+  close(): Promise<void> {
+    this.stop()
+    this.#link.close()
+    const leave = async (): Promise<void> => {
+      await this.#options.reporter.close(this.#departure)
+      if (this.#view?.record.trial !== undefined) await this.#link.finish()
+    }
+    this.#closing ??= leave()
+    return this.#closing
+  }
+
+  get #view(): RecordView<Values> | undefined {
+    return this.#knowledge.kind === 'read' ? this.#knowledge.view : undefined
+  }
+
+  #learn(knowledge: Knowledge<Values>): void {
+    // The last record still holds while it cannot be read.
+    if (knowledge.kind === 'unreadable' && this.#view !== undefined) return
+    const isFirst = this.#knowledge.kind === 'unread'
+    this.#knowledge = knowledge
+    const stable = choiceOf(this.#view?.stable)
+    if (stable !== undefined) {
+      this.#cached = stable
+      this.#live?.keep(stable.snapshot)
+    }
+    this.#update()
+    if (isFirst && !this.#chosen.aborted) this.#link.assist(this.#chosen)
+  }
+
+  #losePatience(): void {
+    this.#isOverdue = true
+    this.#update()
+  }
+
+  /** Acts on the record and the program's health, and reports the result. */
+  #update(): void {
+    if (this.#live === undefined || this.#presence === 'stopping') return
+    const view = this.#view
+    if (this.#run !== undefined) this.#observe(this.#run)
+    if (view !== undefined && this.#presence === 'present') this.#obey(view)
+    if (!this.#chosen.aborted) this.#chooseFirst(this.#live)
+    this.#publish()
+  }
+
+  #observe(run: Run<Values>): void {
+    const { reporter, blamesProbe } = this.#options
+    const { checkup, choice } = run
+    const trial = this.#view?.record.trial
+    const [serves, problem] = [isServing(checkup), checkup.problem]
+    if (problem !== undefined && !run.wasDown) {
+      if (blamesProbe?.()) return
+      // It reaches the report only if these are the stored values, as after a first start.
+      if (!this.#isOnTrial(run) && !run.wasServing)
+        reporter.fail(choice.snapshot, { reason: problem })
+    }
+    if (this.#failure && this.#isChecking && (serves || checkup.isSlow || problem !== undefined)) {
+      this.#failure = { ...this.#failure, stableFailsToo: !serves }
+      this.#isChecking = false
+    }
+    if (serves && !run.wasServing) {
+      const hasFailed = trial && (!isRunning(trial) || this.#failure?.trial === trial.id)
+      if (hasFailed) this.#recoveredIn = trial.id
+      if (this.#isStable(run)) this.#usualMs = checkup.startMs
+      this.#checkFleets()
+    }
+    run.wasServing = serves
+    run.wasDown = problem !== undefined
+  }
+
+  #obey(view: RecordView<Values>): void {
+    const { reporter, replace, report } = this.#options
+    const { record } = view
+    const known = isRunning(record.trial) ? view.trial : view.stable
+    const target = choiceOf(known)
+    const invitation = record.invited.find(({ instance }) => instance === reporter.name)
+    const isAdmitted = record.wave.includes(reporter.name)
+    const mayTake = this.#failure === undefined || this.#failure.trial !== record.trial?.id
+    const switches = isAdmitted && this.#accepts !== undefined
+    // While the trial runs, an instance that has failed in it waits for the coordinator to notice.
+    const isWilling = target !== undefined && (mayTake || !isRunning(record.trial))
+    this.#accepts = isWilling ? invitation?.id : undefined
+    if (
+      invitation &&
+      record.trial &&
+      isRunning(record.trial) &&
+      known?.kind === 'invalid' &&
+      mayTake
+    ) {
+      const reason = 'the values are not valid for this instance; see its log'
+      this.#failure = { trial: record.trial.id, reason, stableFailsToo: false }
+    }
+    const run = this.#run
+    if (switches && isWilling && !(run && this.#has(run, target))) {
+      const revision = changeRevisionOf(target.snapshot)
+      report(
+        targetOf(record) === record.stable
+          ? `taking the stable values, of revision ${revision}`
+          : `trying revision ${revision}`,
+      )
+      this.#begin(target, run !== undefined)
+      if (run !== undefined) replace(target)
+    } else if (isAdmitted && run?.checkup.problem !== undefined && !this.#isStable(run)) {
+      const next = this.#leave(run, run.checkup.problem)
+      if (next !== undefined) replace(next)
+    }
+  }
+
+  #chooseFirst(live: LivePrefixes): void {
+    const { under, report, onWarning } = this.#options
+    invariant(this.#offered !== undefined, 'a start needs an offer')
+    const isStored = !live.snapshot.fromCache && live.error === undefined
+    const offered = { ...this.#offered, snapshot: live.newest(this.#offered.snapshot) }
+    const [knowledge, cached, isOverdue] = [this.#knowledge, this.#cached, this.#isOverdue]
+    const decision = decideStart({ knowledge, offered, isStored, cached, isOverdue, under })
+    if (decision.kind === 'fail') this.#chosen.abort(configurationError(decision.problem))
+    if (decision.kind !== 'start') return
+    const { choice, warning } = decision
+    if (warning !== undefined) onWarning(warning)
+    if (!hasSameContents(choice.snapshot, offered.snapshot)) {
+      report(`starting with the stable values, of revision ${changeRevisionOf(choice.snapshot)}`)
+    }
+    this.#begin(choice, false)
+  }
+
+  /** Gives up the values of a run that has failed, and returns the stable ones unless it had those. */
+  #leave(run: Run<Values>, reason: string): Choice<Values> | undefined {
+    const { report } = this.#options
+    const { stable } = this
+    const trial = this.#view?.record.trial
+    const revision = changeRevisionOf(run.choice.snapshot)
+    const isNews = trial && isRunning(trial) && this.#failure?.trial !== trial.id
+    if (isNews && this.#isOnTrial(run)) {
+      this.#failure = { trial: trial.id, reason, stableFailsToo: stable === undefined }
+      this.#isChecking = stable !== undefined
+    }
+    if (stable === undefined || this.#has(run, stable)) return undefined
+    report(`revision ${revision} has failed: ${reason}`)
+    report(`returning to the stable values, of revision ${changeRevisionOf(stable.snapshot)}`)
+    this.#begin(stable, true)
+    return stable
+  }
+
+  #begin(choice: Choice<Values>, isSwitch: boolean): void {
+    const { probe } = this.#options
+    this.#run?.checkup.end()
+    const checkup = new Checkup({
+      ...this.#options,
+      probe: probe && ((signal) => probe(choice.values, signal)),
+      isWatched: () => {
+        const trial = this.#view?.record.trial
+        return (trial !== undefined && trial.stage.name !== 'halted') || this.#isOnTrial(run)
+      },
+      onChange: () => this.#update(),
+    })
+    const run: Run<Values> = { choice, checkup, isSwitch, wasServing: false, wasDown: false }
+    this.#run = run
+    this.#isChecking &&= this.#isStable(run)
+    this.#chosen.abort(undefined)
+  }
+
+  #publish(): void {
+    const { reporter, onRejection } = this.#options
+    const [run, view] = [this.#run, this.#view]
+    if (run && isServing(run.checkup)) reporter.run(this.#snapshotOf(run))
+    else reporter.stop()
+    reporter.setMember(this.#statusOf(run, view), this.#presence === 'idle')
+    const { id, stage } = view?.record.trial ?? {}
+    const own = this.#failure?.trial === id ? this.#failure : undefined
+    const { reason } = stage?.name === 'halted' ? stage.failure : (own ?? {})
+    const snapshot = view?.trial?.snapshot
+    onRejection?.(snapshot && reason !== undefined ? { snapshot, reason } : undefined)
+  }
+
+  #statusOf(run: Run<Values> | undefined, view: RecordView<Values> | undefined): MemberStatus {
+    const { stable, trial } = view?.record ?? {}
+    const runs = [
+      run && this.#has(run, choiceOf(view?.stable)) && stable?.id,
+      run && this.#has(run, choiceOf(view?.trial)) && trial?.version.id,
+    ].filter((id) => typeof id === 'number')
+    const isOnTrial = run !== undefined && this.#isOnTrial(run)
+    const health = run?.checkup.health ?? 'waiting'
+    const leftMs = isOnTrial && trial?.stage.name === 'baking' ? run.checkup.bakeLeftMs : undefined
+    return {
+      health: health === 'proven' && !isOnTrial ? 'ready' : health,
+      runs,
+      accepts: this.#accepts,
+      refuses: view?.stable.kind === 'usable' ? undefined : stable?.id,
+      failure: this.#failure,
+      recoveredIn: this.#recoveredIn,
+      bakeLeftMs: leftMs && Math.ceil(leftMs / bakeStepMs) * bakeStepMs,
+    }
+  }
+
+  /** The newest keys that give the program's values. */
+  #snapshotOf(run: Run<Values>): PrefixSnapshot {
+    const same = [this.#offered, choiceOf(this.#view?.trial), this.stable]
+    const { snapshot } = same.find((each) => this.#has(run, each)) ?? run.choice
+    return this.#live?.newest(snapshot) ?? snapshot
+  }
+
+  #has({ choice }: Run<Values>, other: Choice<Values> | undefined): boolean {
+    if (other === undefined) return false
+    return choice.values === other.values || this.#options.isSame(choice.values, other.values)
+  }
+
+  #isStable(run: Run<Values>): boolean {
+    return this.#has(run, this.stable)
+  }
+
+  #isOnTrial(run: Run<Values>): boolean {
+    return this.#has(run, choiceOf(this.#view?.trial)) && !this.#isStable(run)
+  }
+
+  async #valuesOf(snapshot: PrefixSnapshot, live = this.#live): Promise<Values | undefined> {
+    const { valuesOf, onWarning } = this.#options
+    const known = [this.#offered, this.#cached].find(
+      (each) => each && hasSameContents(each.snapshot, snapshot),
+    )
+    if (known !== undefined) return known.values
+    try {
+      live?.requireKeys(snapshot)
+      return await valuesOf(snapshot)
+    } catch (error) {
+      onWarning(unusableValuesWarning(snapshot, error))
+      return undefined
+    }
+  }
+}

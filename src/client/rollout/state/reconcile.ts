@@ -1,0 +1,145 @@
+// Every decision of a coordinator, as pure functions without a clock. ../README.md explains the rules.
+
+import { admit } from './admission.js'
+import { hasRecovered, isAhead, isSwitching, liveOf, type Member, runs } from './fleet-members.js'
+import { isSameState, type SettingsState } from './instance-report.js'
+import { isServing } from './member-status.js'
+import {
+  type Failure,
+  isRunning,
+  type RolloutRecord,
+  type Stage,
+  type Trial,
+  type Version,
+} from './rollout-record.js'
+
+/** How often an inconclusive trial begins again. */
+export const maxRepeats = 3
+const maxLost = 2
+
+export interface StoredValues {
+  readonly state: SettingsState
+  /** The IDs of the record's versions that have the same keys and values. */
+  readonly sameAs: readonly number[]
+}
+
+export interface Facts {
+  /** The ID for whatever is new. It is higher than every ID in the record. */
+  readonly nextId: number
+  /** Oldest first. */
+  readonly members: readonly Member[]
+  /** Absent while the coordinator rejects the stored values. */
+  readonly stored: StoredValues | undefined
+}
+
+export function firstRecord(prefixes: readonly string[], stable: Version): RolloutRecord {
+  return { prefixes, stable, invited: [], wave: [] }
+}
+
+/** Returns the record that follows from the facts, which is often an equal one. */
+export function reconcile(record: RolloutRecord, facts: Facts): RolloutRecord {
+  const { members, stored, nextId } = facts
+  const judged = judge(record, facts)
+  const followed = stored ? follow(judged, stored, nextId) : judged
+  const versionOf = ({ trial }: RolloutRecord): number | undefined => trial?.version.id
+  // A start is not cut short by a newer change, but nobody else is admitted to the old one.
+  const isBusy = members.some((each) => isSwitching(each) && judged.wave.includes(each.name))
+  if (isBusy && versionOf(followed) !== versionOf(judged)) return { ...judged, invited: [] }
+  return admit(conclude(followed, facts), members, nextId)
+}
+
+/** Begins a trial that has halted or paused again. Returns any other record as it is. */
+export function retried(record: RolloutRecord, nextId: number): RolloutRecord {
+  const { trial } = record
+  const hasStopped = trial?.stage.name === 'halted' || trial?.stage.name === 'paused'
+  return hasStopped ? begin(record, trial.version, nextId) : record
+}
+
+/** Makes a version stable without a trial. The instances follow in waves. */
+export function promoted(record: RolloutRecord, stable: Version): RolloutRecord {
+  return { ...record, stable, trial: undefined, invited: [] }
+}
+
+function begin(record: RolloutRecord, version: Version, id: number, repeats = 0): RolloutRecord {
+  const trial: Trial = { id, version, stage: { name: 'baking' }, lost: 0, repeats }
+  return { ...record, trial, invited: [], wave: [] }
+}
+
+/** Advances the stage by what has become of the admitted instances. */
+function judge(record: RolloutRecord, { members }: Facts): RolloutRecord {
+  const names = new Set(members.map(({ name }) => name))
+  const wave = record.wave.filter((name) => names.has(name))
+  const { trial } = record
+  if (trial === undefined) return { ...record, wave }
+  let { stage, lost } = trial
+  if (isRunning(trial)) {
+    lost += record.wave.length - wave.length
+    const failed = members.find(({ failure }) => failure?.trial === trial.id)
+    if (failed?.failure) {
+      stage = {
+        name: 'checking',
+        failure: { reason: failed.failure.reason, instance: failed.name },
+      }
+    } else if (lost >= maxLost) {
+      const reason = 'two instances were killed, crashed or lost their connection while trying it'
+      stage = { name: 'halted', cause: 'lost', failure: { reason } }
+    } else if (members.some((each) => each.health === 'proven' && isAhead(each, record))) {
+      stage = { name: 'spreading' }
+    }
+  }
+  if (stage.name === 'checking') stage = check(record, trial, stage.failure, members) ?? stage
+  return { ...record, wave, trial: { ...trial, stage, lost } }
+}
+
+/** The change is at fault only if the instance that failed becomes ready while the stable values work. */
+function check(
+  { stable }: RolloutRecord,
+  { version, repeats }: Trial,
+  failure: Failure,
+  members: readonly Member[],
+): Stage | undefined {
+  const failed = members.find(({ name }) => name === failure.instance)
+  const isInconclusive =
+    failed === undefined ||
+    failed.failure?.stableFailsToo ||
+    (failed.hasLeft && !isServing(failed)) ||
+    liveOf(members).some((each) => each.health === 'down' && runs(each, stable))
+  if (isInconclusive) {
+    return repeats < maxRepeats
+      ? { name: 'paused', failure }
+      : { name: 'halted', cause: 'inconclusive', failure }
+  }
+  const isBack = isServing(failed) && !runs(failed, version)
+  return isBack ? { name: 'halted', cause: 'failed', failure } : undefined
+}
+
+/** Makes the stored values the subject of the record: its stable version, or that of its trial. */
+function follow(record: RolloutRecord, stored: StoredValues, nextId: number): RolloutRecord {
+  const { stable, trial } = record
+  const { state, sameAs } = stored
+  const newest = trial?.version.state ?? stable.state
+  // Another coordinator may have seen a change that this one has yet to receive.
+  if (isSameState(state, newest) || state.revision < newest.revision) return record
+  // Values that were written again stay readable after a compaction only under their new state.
+  if (trial && sameAs.includes(trial.version.id)) {
+    return { ...record, trial: { ...trial, version: { ...trial.version, state } } }
+  }
+  if (!sameAs.includes(stable.id)) return begin(record, { id: nextId, state }, nextId)
+  const undone = trial ? { ...record, trial: undefined, invited: [], wave: [] } : record
+  return { ...undone, stable: { ...stable, state } }
+}
+
+/** Ends a trial that has succeeded, or repeats one that is paused. */
+function conclude(record: RolloutRecord, { members, nextId }: Facts): RolloutRecord {
+  const { trial } = record
+  const live = liveOf(members)
+  if (trial === undefined || !live.every(isServing)) return record
+  if (trial.stage.name === 'paused' && hasRecovered(trial, members)) {
+    return begin(record, trial.version, nextId, trial.repeats + 1)
+  }
+  if (!isRunning(trial) || !live.every((each) => runs(each, trial.version))) return record
+  // A change that no program would notice has nothing to prove.
+  const affectsNobody = live.length > 0 && !live.some((each) => isAhead(each, record))
+  const hasSucceeded = trial.stage.name === 'spreading' || affectsNobody
+  return hasSucceeded ? { ...promoted(record, trial.version), wave: [] } : record
+}
