@@ -119,7 +119,7 @@ export class Follower<Values> {
     const values = kept && (await this.#valuesOf(kept, live))
     if (kept && values !== undefined) this.#cached = { snapshot: kept, values }
     this.#live = live
-    const chosen = new Promise((resolve) => this.#chosen.addEventListener('abort', resolve))
+    const chosen = new Promise<void>((resolve) => this.#chosen.addEventListener('abort', resolve))
     this.refresh()
     // A start from the cache has already waited for the cluster.
     if (live.snapshot.fromCache && live.error === undefined) this.#losePatience()
