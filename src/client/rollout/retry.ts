@@ -6,8 +6,8 @@ import { isAtRevision, type KeyValue, putOp, rangeOp, type TxnResponse } from '.
 import { readPages } from '../concurrency/index.js'
 import type { InstancesStore } from './follow-instances.js'
 import { reportFolderOf } from './state/fleets.js'
+import { retried } from './state/reconcile.js'
 import { rolloutsFolder } from './state/rollout-keys.js'
-import { retried } from './state/rollout-machine.js'
 import { encodeRecord, parseRecord, type RolloutRecord } from './state/rollout-record.js'
 
 /** How often a record is written, while instances keep changing it. */
@@ -39,8 +39,8 @@ async function lift(
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     if (entry === undefined) return undefined
     const parsed = parseRecord(entry.value.toString(), entry.modRevision)
-    if (!('record' in parsed)) return undefined
-    const record = retried(parsed.record, revision)
+    if (!('record' in parsed) || parsed.record === undefined) return undefined
+    const record = retried(parsed.record, revision + 1)
     if (record === parsed.record) return undefined
     const { succeeded, responses, header }: TxnResponse = await store
       .txn({

@@ -62,7 +62,7 @@ function mergedOf(surveys: readonly InstanceSurvey[]): InstanceSurvey {
     instances: distinct(surveys.flatMap(({ instances }) => instances)),
     fleets: distinct(surveys.flatMap(({ fleets }) => fleets)),
     skipped: [],
-    down: Math.max(0, ...surveys.map(({ down }) => down)),
+    departed: [],
   }
 }
 

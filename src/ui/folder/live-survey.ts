@@ -1,6 +1,5 @@
 import { parseSkipped } from '../../base/errors/skipped-revisions.js'
 import { markOf, parseReport } from '../../client/rollout/state/instance-report.js'
-import { withRewritesChecked } from '../../client/rollout/state/rejections.js'
 import type { ReadPast } from '../../client/rollout/state/settings-changes.js'
 import {
   checkScopeCount,
@@ -87,8 +86,7 @@ export class LiveSurvey {
       }
     })
     this.#settings = settings
-    const survey = this.#surveyor.survey(revision, reports, settings)
-    return withRewritesChecked(survey, pastOf(this.#server))
+    return this.#surveyor.survey(revision, reports, settings)
   }
 
   async #readReport(listed: ListedKey, revision: number): Promise<ReportEntry> {

@@ -21,20 +21,17 @@ export interface RejectionNoticeProps {
 
 export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeProps) {
   const { server, mayEdit } = useSurroundings()
-  const { rejection, instances, siblings, blocked, folder } = rejected
+  const { rejection, instances, siblings, halt, record, folder } = rejected
   const { value: diagnosis, error } = useLoaded(
     () => diagnose({ ...rejected, folder: textOf(folder) ?? folder }, revision, pastOf(server)),
     [server],
-    JSON.stringify([
-      blocked?.fleet.writtenAt,
-      siblings.map(({ report }) => report.running?.revision),
-    ]),
+    JSON.stringify([record?.trial?.id, siblings.map(({ report }) => report.running?.revision)]),
   )
   const hosts = instances.map(({ report }) => report.host)
   const { culprit, suspects = [], heldUp = [] } = diagnosis ?? {}
   return (
     <p class="rejection" role="alert">
-      <bdi>{listOf(hosts.length > 0 ? hosts : [blocked?.verdict.host ?? 'The rollout'])}</bdi>
+      <bdi>{listOf(hosts.length > 0 ? hosts : ['The rollout'])}</bdi>
       {' rejected '}
       {rejection.key === undefined ? (
         'the settings'
@@ -59,7 +56,7 @@ export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeP
       )}
       <Changes label="Held up too" changes={heldUp} />
       {error !== undefined && `Cannot find the cause: ${error.message}.`}
-      {blocked !== undefined && (
+      {halt !== undefined && (
         <>
           <br />
           {'The rollout is blocked. If the settings are not at fault, run '}

@@ -6,7 +6,7 @@ import { findChangeRevision, lastPutOf } from '../../../client/config/change-rev
 import { type InstancesStore, rangeOfScope } from '../../../client/rollout/follow-instances.js'
 import type { SettingsState } from '../../../client/rollout/state/instance-report.js'
 import type { Rejected } from '../../../client/rollout/state/rejections.js'
-import { type RolloutRecord, ranWellOf } from '../../../client/rollout/state/rollout-record.js'
+import type { RolloutRecord } from '../../../client/rollout/state/rollout-record.js'
 import { type Followed, scopesOf } from '../../../client/rollout/state/survey.js'
 
 /** Names the change behind each rejection, and each lifted one, if its revision is another. */
@@ -21,13 +21,13 @@ export async function changeNotesOf(
     notes.add(`the rejection at revision ${revision} is of the change at revision ${changedAt}`)
   }
   for (const record of lifted) {
-    const state = record.candidate?.state
-    if (state) note(state, await dateChange(store, record, state, ranWellOf(record)))
+    const state = record.trial?.version.state
+    if (state) note(state, await dateChange(store, record, state, record.stable.state))
   }
   // The reason of a rejection with a cause names it already.
   for (const rejected of rejections.filter(({ rejection }) => rejection.cause === undefined)) {
     const { rejection, record, instances } = rejected
-    const good = (record && ranWellOf(record)) ?? instances[0]?.report.running
+    const good = record?.stable.state ?? instances[0]?.report.running
     note(rejection, await dateChange(store, rejected, rejection, good))
   }
   return [...notes]

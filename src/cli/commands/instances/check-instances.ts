@@ -6,11 +6,11 @@ import type { Clock } from '../../../base/time/clock.js'
 import { followInstances, type InstancesStore } from '../../../client/rollout/follow-instances.js'
 import { liftRejections } from '../../../client/rollout/retry.js'
 import type { Fleet } from '../../../client/rollout/state/fleets.js'
-import { rejectionsOf, withRewritesChecked } from '../../../client/rollout/state/rejections.js'
+import { rejectionsOf } from '../../../client/rollout/state/rejections.js'
 import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
 import { counted } from '../../output/printing.js'
 import { changeNotesOf } from './change-notes.js'
-import { type Finding, findUndo, pastOf } from './find-undo.js'
+import { type Finding, findUndo } from './find-undo.js'
 import { jsonOf, linesOf, namesOf, warningsOf } from './instances-output.js'
 import { undoRejected } from './undo-on-reject.js'
 import { progressOf } from './wait-progress.js'
@@ -22,8 +22,12 @@ export interface InstancesRequest {
   /** The prefix of the reports, with its trailing separator. */
   readonly prefix: string
   readonly wait?: Wait | undefined
-  /** Lifts the rejections first. */
+  /** First begins the halted and paused trials again. */
   readonly retry?: boolean | undefined
+  /** First makes the stored values stable. */
+  readonly promote?: boolean | undefined
+  /** Fails while a trial is halted. */
+  readonly check?: boolean | undefined
   /** For the commands that are printed. */
   readonly endpoints?: string | undefined
 }
@@ -33,6 +37,8 @@ export interface Wait {
   /** The fewest instances that must be current. */
   readonly expected: number
   readonly undoOnReject?: boolean | undefined
+  /** Waits for this write, and only for the instances that follow its stored prefix. */
+  readonly change?: { readonly revision: number; readonly prefix: string } | undefined
   /** Receives what the wait is waiting for, which may not have changed. */
   readonly onProgress?: ((text: string) => void) | undefined
 }
@@ -60,9 +66,8 @@ export async function checkInstances(
   { prefix, wait, retry, endpoints }: InstancesRequest,
 ): Promise<InstancesResult> {
   const records = retry ? await liftRejections(store, prefix) : undefined
-  const lifted = records?.flatMap(({ candidate }) => candidate?.state.revision ?? [])
-  const { survey: last, disappeared, outage } = await observe(store, clock, prefix, wait)
-  const survey = outage ? last : await withRewritesChecked(last, pastOf(store))
+  const lifted = records?.flatMap(({ trial }) => trial?.version.state.revision ?? [])
+  const { survey, disappeared, outage } = await observe(store, clock, prefix, wait)
   const findings: Finding[] = []
   for (const rejected of rejectionsOf(survey)) {
     const options = { store, revision: survey.revision, endpoints }
@@ -133,7 +138,9 @@ function isDecided({ instances, fleets }: InstanceSurvey, { expected }: Wait): b
   return (
     fleets.some(isBlocked) ||
     instances.some(({ state }) => state === 'rejecting' || state === 'unknown') ||
-    (instances.length >= expected && instances.every(({ state }) => state === 'current'))
+    (fleets.every(({ standing }) => standing === 'stable' || standing === 'idle') &&
+      instances.length >= expected &&
+      instances.every(({ state }) => state === 'current'))
   )
 }
 
@@ -152,10 +159,12 @@ function failureOf({ instances, fleets }: InstanceSurvey, { expected }: Wait): s
     if (failed.length === 0) continue
     return `${problem} ${failed.length} of ${counted(instances.length, 'instance')}: ${namesOf(failed)}`
   }
+  if (fleets.some(({ standing }) => standing === 'trial' || standing === 'pending'))
+    return 'timed out before the change was stable'
   if (instances.length >= expected) return undefined
   return `timed out with ${instances.length} of ${expected} expected instances current`
 }
 
 function isBlocked({ standing }: Fleet): boolean {
-  return standing === 'blocked'
+  return standing === 'halted'
 }

@@ -47,7 +47,7 @@ function tableOf({ instances }: InstanceSurvey): string[] {
 }
 
 function describeRejection(finding: Finding, listing: Listing): string[] {
-  const { rejection, undo, diagnosis, blocked } = finding
+  const { rejection, undo, diagnosis, halt } = finding
   const { key, revision, reason } = rejection
   const subject = key === undefined ? 'the settings' : quote(key)
   const lines = [
@@ -61,7 +61,7 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
   if (diagnosis?.heldUp.length) {
     lines.push('These changes are held up too:', ...describeChanges(diagnosis.heldUp))
   }
-  if (blocked !== undefined) {
+  if (halt !== undefined) {
     lines.push(
       'The rollout is blocked: no instance restarts with these settings.',
       `If they are not at fault: ${retryCommand(finding, listing)}`,
@@ -77,10 +77,8 @@ function describeChanges(changes: readonly ChangeSummary[]): string[] {
   })
 }
 
-function rejecterOf({ instances, blocked }: Finding): string {
-  if (instances.length > 0) return namesOf(instances)
-  const { host, pid } = blocked?.verdict ?? {}
-  return host === undefined || pid === undefined ? 'The rollout' : nameOf({ report: { host, pid } })
+function rejecterOf({ instances }: Finding): string {
+  return instances.length > 0 ? namesOf(instances) : 'The rollout'
 }
 
 function candidatesOf({ diagnosis }: Finding): readonly ChangeSummary[] | undefined {
@@ -135,7 +133,7 @@ export function jsonOf(listing: Listing): object {
 }
 
 function jsonOfFinding(finding: Finding, listing: Listing): object {
-  const { prefixes, rejection, instances, undo, diagnosis, blocked } = finding
+  const { prefixes, rejection, instances, undo, diagnosis, halt } = finding
   return {
     prefixes,
     revision: rejection.revision,
@@ -145,7 +143,7 @@ function jsonOfFinding(finding: Finding, listing: Listing): object {
     undone: undoneOf(finding, listing),
     candidates: candidatesOf(finding),
     heldUp: diagnosis?.heldUp,
-    retry: blocked && retryCommand(finding, listing),
+    retry: halt && retryCommand(finding, listing),
   }
 }
 

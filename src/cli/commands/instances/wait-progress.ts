@@ -12,7 +12,7 @@ const defaultColumns = 80
 
 /** The most important part comes first, because a terminal cuts off the rest. */
 export function progressOf(
-  { instances, down }: InstanceSurvey,
+  { instances }: InstanceSurvey,
   prefix: string,
   expected: number,
 ): string {
@@ -22,7 +22,6 @@ export function progressOf(
   const serving = behind.filter(({ report }) => report.running !== undefined)
   const total = counted(Math.max(instances.length, expected), 'instance')
   const parts = [
-    down > 0 && 'probes fail with the last good values too',
     `${instances.length - behind.length} of ${total} current`,
     instances.length < expected && `${expected - instances.length} not reporting`,
     starting.length > 0 && `not ready: ${namesOf(starting)}`,

@@ -5,15 +5,13 @@ import { type ByteString, decodeUtf8, fromText } from '../../../base/encoding/by
 import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import { blame, type Culprit, lastingChanges, revisionsOf } from './blame.js'
 import { differsAt, hasSamePrefixes } from './fleets.js'
-import { type InstanceReport, parseReport, type SettingsState } from './instance-report.js'
-import type { Rejected } from './rejections.js'
-import { advance, isSameState } from './rollout-machine.js'
 import {
-  firstFailureOf,
-  isFirstFailureLate,
-  type RolloutRecord,
-  ranWellOf,
-} from './rollout-record.js'
+  type InstanceReport,
+  isSameState,
+  parseReport,
+  type SettingsState,
+} from './instance-report.js'
+import type { Rejected } from './rejections.js'
 import {
   type PastEntry,
   type ReadPast,
@@ -79,11 +77,13 @@ export async function diagnose(
   until: number,
   read: ReadPast,
 ): Promise<Diagnosis> {
-  const { record, blocked, rejection } = rejected
-  const tried = (blocked && record?.candidate?.state) ?? rejection
-  if (isSameState(tried, record?.good)) return { ...unknown, culprit: { kind: 'none' } }
+  const { record, halt, rejection } = rejected
+  const stable = record?.stable.state
+  if (!halt && isSameState(rejection, stable)) return { ...unknown, culprit: { kind: 'none' } }
   const inquiry = { ...rejected, until, read: cached(read) }
-  const trials = (await recordedTrials(inquiry)) ?? (await reportedTrials(inquiry))
+  const trials: Trials | undefined = stable
+    ? { good: stable, failed: rejection, key: rejection.key, isDisputed: halt !== 'failed' }
+    : await reportedTrials(inquiry)
   if (trials === undefined) return unknown
   const { good, failed, cause } = trials
   const key = trials.key === undefined ? undefined : fromText(trials.key)
@@ -93,70 +93,19 @@ export async function diagnose(
   if (clientKey) return { ...unknown, culprit: { kind: clientKey.isLeased ? 'leased' : 'offsets' } }
   if (cause !== undefined && changes.every(({ revision }) => revision < cause)) return unknown
 
-  const emptied = rejected.prefixes.filter(
-    (_, at) => !rejected.blocked && failed.marks[at]?.keys === 0,
-  )
+  const emptied = rejected.prefixes.filter((_, at) => !halt && failed.marks[at]?.keys === 0)
   const { culprit, suspects } = blame({ changes, failedAt: failed.revision, key, cause, emptied })
   const oldest = runningStates(rejected.siblings.map(reportOf)).reduce<Point>(older, good)
   const pending = await changesSince(inquiry, { ...trials, good: oldest })
   const isSuspect = ({ revision }: ChangeSummary) => suspects.includes(revision)
-  // Every live instance has got past the failure, so an undo may take them all down.
-  const isInUse = blocked && blocked.verdict.kind !== 'crashed' && isAllCurrent(rejected)
   const hasDoubt = trials.isDisputed || good.marks === undefined || clientKeys.length > 0
   return {
-    culprit: isInUse && suspects.length > 0 ? { kind: 'candidates' } : culprit,
-    isCertain: culprit.kind === 'revision' && culprit.isSole && !hasDoubt && !isInUse,
+    culprit,
+    isCertain: culprit.kind === 'revision' && culprit.isSole && !hasDoubt,
     goodAt: good.revision,
     suspects: summariesOf(changes).filter(isSuspect),
     heldUp: summariesOf(lastingChanges(pending.changes)).filter((each) => !isSuspect(each)),
   }
-}
-
-async function recordedTrials(inquiry: Inquiry): Promise<Trials | undefined> {
-  const { rejection, siblings } = inquiry
-  const record = rejectingRecord(inquiry)
-  if (record === undefined) return undefined
-  const failed = firstFailureOf(record) ?? rejection
-  const isLate = record.candidate?.verdict?.kind === 'crashed' || isFirstFailureLate(record)
-  const serving = siblings.filter(({ state }) => state !== 'rejecting').map(reportOf)
-  // Only a minute of running clears a state of a late crash. Instances that serve may have yet to exit.
-  const proven = isLate && (record.good ?? record.worked.at(-1))
-  const cleared = proven ? [proven] : [ranWellOf(record) ?? [], runningStates(serving)].flat()
-  const good = newestBefore(failed, cleared)
-  if (good === undefined) return undefined
-  const latest = record.candidate?.state ?? rejection
-  if (failed.revision < latest.revision) {
-    // A new program version may have got past the first failure, on every instance.
-    const before = (await reportsAt(inquiry, latest.revision)).filter(({ exited }) => !exited)
-    const passed = runningStates(before).filter((each) => outruns([each], failed, latest))
-    if (passed.length > 0 && passed.length === before.length && !isLate) {
-      return { good: passed.reduce(older), failed: rejection }
-    }
-    if (passed.length > 0) return { good, failed: rejection, isDisputed: true }
-  }
-  if (outruns(runningStates(serving), failed, rejection))
-    return { good, failed: rejection, isDisputed: true }
-  return { good, failed, isDisputed: isAllCurrent(inquiry) }
-}
-
-/** The record, if it has this rejection or is about to. An instance's report may be written first. */
-function rejectingRecord({
-  blocked,
-  record,
-  rejection,
-  until,
-}: Inquiry): RolloutRecord | undefined {
-  if (blocked) return blocked.fleet.record
-  const candidate = record?.candidate
-  if (!record || !candidate || !isSameState(rejection, candidate.state)) return undefined
-  const kind = candidate.readyMs === undefined ? 'failed' : 'crashed'
-  const verdict = { kind, reason: rejection.reason } as const
-  return advance(record, candidate.state, { type: 'failed', verdict }, until)
-}
-
-function isAllCurrent({ siblings }: Rejected): boolean {
-  const live = siblings.filter(({ report }) => !report.exited)
-  return live.length > 0 && live.every(({ state }) => state === 'current')
 }
 
 /** Whether instances run with what failed first, so that this failure narrows nothing down. */

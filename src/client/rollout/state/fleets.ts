@@ -1,13 +1,7 @@
 // What rollout records add to the reports. It does no I/O. Also runs in the browser.
 
-import type { InstanceReport, SettingsState } from './instance-report.js'
-import {
-  type Instance,
-  type InstanceState,
-  isSameMark,
-  type StoredPrefix,
-} from './instance-state.js'
-import { verdictOn } from './rollout-machine.js'
+import { type InstanceReport, isSameMark, type SettingsState } from './instance-report.js'
+import { type Instance, isUpToDate, type StoredPrefix } from './instance-state.js'
 import type { RolloutRecord } from './rollout-record.js'
 
 export interface StoredRecord {
@@ -17,10 +11,14 @@ export interface StoredRecord {
 }
 
 /**
- * `blocked` means that the stored settings are rejected. `rewritten` means that keys were written
- * after a rejection, which still holds if their values are the same.
+ * How a record relates to the stored settings, as far as the reader may read them.
+ * - `stable`: they are the stable ones.
+ * - `pending`: they have changed, and the coordinator has yet to react.
+ * - `trial`: they are on trial, which may be paused.
+ * - `halted`: their trial has halted.
+ * - `idle`: no instance keeps the record up to date, so it neither delays nor fails a wait.
  */
-export type Standing = 'open' | 'blocked' | 'rewritten'
+export type Standing = 'stable' | 'pending' | 'trial' | 'halted' | 'idle'
 
 export interface Fleet extends StoredRecord {
   readonly members: readonly Instance[]
@@ -50,30 +48,16 @@ export function hasSamePrefixes(
   return a.length === b.length && a.every((prefix, at) => prefix === b[at])
 }
 
-/** Corrects the state that follows from an instance's report alone. */
-export function judgeMember(
+/** Whether the record reveals a change that the instance lacks, in a prefix that the reader cannot see. */
+export function lacksHiddenChange(
   { report: { prefixes, running, rejected, exited }, state, unreadable }: Instance,
-  writtenAt: number,
-  { candidate }: RolloutRecord,
-): InstanceState {
-  if (candidate === undefined) return state
-  const { liftedAt = 0, verdict, readyMs } = candidate
-  // An instance that is returning to its last good values learns of the lift only afterward, and a
-  // new failure would be in the record.
-  const isUntried = liftedAt > 0 && verdict === undefined && readyMs === undefined && !exited
-  const isLifted =
-    (isUntried || writtenAt <= liftedAt) &&
-    (rejected?.cause ?? rejected?.revision ?? 0) <= candidate.state.revision
-  if (state === 'rejecting' && isLifted) return 'behind'
+  { stable, trial }: RolloutRecord,
+): boolean {
+  const newest = (trial?.version ?? stable).state
   // An instance that has exited cannot report that the settings have changed since its rejection.
-  const seen = state === 'current' ? running : rejected
-  const isComparable = state === 'current' || (state === 'rejecting' && exited)
-  if (!isComparable || (seen?.revision ?? 0) >= candidate.state.revision) return state
-  // The candidate reveals a change that the reader cannot see.
-  const lacksChange = prefixes.some(
-    (prefix, at) => unreadable.includes(prefix) && differsAt(candidate.state, seen, at),
-  )
-  return lacksChange ? 'behind' : state
+  const seen = state === 'current' ? running : state === 'rejecting' && exited && rejected
+  if (!seen || seen.revision >= newest.revision) return false
+  return prefixes.some((prefix, at) => unreadable.includes(prefix) && differsAt(newest, seen, at))
 }
 
 /** @param stored one per prefix of the record, or undefined for one that may not be read */
@@ -82,30 +66,35 @@ export function standingOf(
   instances: readonly Instance[],
   stored: readonly (StoredPrefix | undefined)[],
 ): Standing {
-  const { record } = fleet
-  const { candidate } = record
-  if (candidate?.verdict === undefined || stored.every((each) => each === undefined)) return 'open'
-  const members = instances.filter((instance) => isMember(instance, fleet))
-  if (members.length === 0 && instances.some((each) => replaces(each, fleet))) return 'open'
-  // A failed start is disproved once every instance is ready, but a late crash is not.
-  const isReady = members.length > 0 && members.every(({ state }) => state === 'current')
-  if (isReady && candidate.verdict.kind !== 'crashed') return 'open'
-  // For a prefix that may not be read, the newest report is believed.
-  const newest = members
-    .flatMap(({ report }) => [report.running ?? [], report.rejected ?? []].flat())
-    .reduce((a, b) => (b.revision > a.revision ? b : a), candidate.state)
-  if (stored.some((each, at) => !each && differsAt(newest, candidate.state, at))) return 'open'
-  const marks = candidate.state.marks.map((mark, at) => stored[at]?.mark ?? mark)
-  return verdictOn(record, { ...newest, marks }) ? 'blocked' : 'rewritten'
+  const { stable, trial } = fleet.record
+  const isStored = (state: SettingsState): boolean => isUpToDate(state, fleet.writtenAt, stored)
+  const isHalted = trial?.stage.name === 'halted' && isStored(trial.version.state)
+  const folder = reportFolderOf(fleet.key)
+  const live = instances.filter(
+    ({ key, report }) => !report.exited && reportFolderOf(key) === folder,
+  )
+  const members = live.filter((each) => isMember(each, fleet))
+  if (!members.some(({ report }) => report.member)) {
+    // A record outlives its fleet when the service changes its prefixes, or no longer rolls.
+    const isReplaced = live.length > 0 && members.every(({ state }) => state === 'current')
+    return isHalted && !isReplaced ? 'halted' : 'idle'
+  }
+  if (trial === undefined) return isStored(stable.state) ? 'stable' : 'pending'
+  if (isHalted) return 'halted'
+  // Leased keys can begin one trial after another, and those do not count.
+  const isSettled = stored.every((each, at) =>
+    each
+      ? stable.state.revision >= each.settledAt
+      : !differsAt(stable.state, trial.version.state, at),
+  )
+  if (isSettled && stored.some(Boolean)) return 'stable'
+  return isStored(trial.version.state) ? 'trial' : 'pending'
 }
 
-/** A record outlives its fleet when a new version of the service follows other prefixes. */
-function replaces({ key, report, state }: Instance, fleet: StoredRecord): boolean {
-  return (
-    state === 'current' &&
-    reportFolderOf(key) === reportFolderOf(fleet.key) &&
-    report.prefixes.some((prefix) => fleet.record.prefixes.includes(prefix))
-  )
+/** The key of the report of the instance that has failed in the trial, if the record names one. */
+export function failedKeyOf({ key, record: { trial } }: StoredRecord): string | undefined {
+  const name = trial && 'failure' in trial.stage ? trial.stage.failure.instance : undefined
+  return name === undefined ? undefined : reportFolderOf(key) + name
 }
 
 export function differsAt(a: SettingsState, b: SettingsState | undefined, index: number): boolean {

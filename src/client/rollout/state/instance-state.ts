@@ -42,14 +42,20 @@ export function judgeInstance(
   if (readable.length === 0) return 'unknown'
   // The rejection of an earlier state is about to be withdrawn or renewed.
   if (rejected && readable.every(({ mark, at }) => hasMark(rejected, at, mark))) return 'rejecting'
-  if (running === undefined) return 'behind'
+  return running && isUpToDate(running, writtenAt, stored) ? 'current' : 'behind'
+}
+
+/** Whether a state in a report or a record has the stored settings. See {@link judgeInstance}. */
+export function isUpToDate(
+  state: SettingsState,
+  writtenAt: number,
+  stored: readonly (StoredPrefix | undefined)[],
+): boolean {
   // A revision that the cluster had not reached yet is from before a restore.
-  const hasReached = (revision: number) =>
-    running.revision >= revision && running.revision < writtenAt
-  const isCurrent = readable.every(
-    ({ mark, settledAt, at }) => hasMark(running, at, mark) || hasReached(settledAt),
+  const hasReached = (revision: number) => state.revision >= revision && state.revision < writtenAt
+  return stored.every(
+    (each, at) => each === undefined || hasMark(state, at, each.mark) || hasReached(each.settledAt),
   )
-  return isCurrent ? 'current' : 'behind'
 }
 
 function hasMark({ marks }: SettingsState, index: number, mark: PrefixMark): boolean {

@@ -4,8 +4,7 @@
 import type { ByteString } from '../../../base/encoding/byte-string.js'
 import type { SkippedRevisions } from '../../../base/errors/skipped-revisions.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
-import { markOf, type PrefixMark } from './instance-report.js'
-import { isSameMark } from './instance-state.js'
+import { isSameMark, markOf, type PrefixMark } from './instance-report.js'
 import type { Scope } from './survey.js'
 
 /** Per prefix. Anything older counts as compacted. */

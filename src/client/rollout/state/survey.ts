@@ -2,16 +2,24 @@
 // Also runs in the browser.
 
 import { isRecordKey } from '../../../domain/keys/client-keys.js'
-import { type Fleet, isMember, judgeMember, type StoredRecord, standingOf } from './fleets.js'
+import {
+  type Fleet,
+  failedKeyOf,
+  isMember,
+  lacksHiddenChange,
+  type StoredRecord,
+  standingOf,
+} from './fleets.js'
 import {
   type InstanceReport,
+  isSameMark,
   markOf,
   type ParsedReport,
   type PrefixMark,
   parseReport,
 } from './instance-report.js'
-import { type Instance, isSameMark, judgeInstance, type StoredPrefix } from './instance-state.js'
-import { isDownKey, isRolloutKey } from './rollout-keys.js'
+import { type Instance, judgeInstance, type StoredPrefix } from './instance-state.js'
+import { isRolloutKey } from './rollout-keys.js'
 import { type ParsedRecord, parseRecord } from './rollout-record.js'
 
 export type { Instance }
@@ -34,10 +42,11 @@ export interface ReportEntry extends SettingEntry {
 export interface InstanceSurvey {
   readonly revision: number
   readonly instances: readonly Instance[]
+  /** The last reports of instances that have stopped, unless they are among `instances`. */
+  readonly departed: readonly Instance[]
   /** Those that have a rollout record. */
   readonly fleets: readonly Fleet[]
   readonly skipped: Reports['skipped']
-  readonly down: Reports['down']
 }
 
 /** A prefix that an instance follows, or with `exact` one key. */
@@ -47,13 +56,11 @@ export interface Scope {
 }
 
 export interface Reports {
-  /** What the reports and the records of rejections name, by ID. */
+  /** What the reports and the records of trials name, by ID. */
   readonly scopes: ReadonlyMap<string, Scope>
   readonly found: readonly { key: string; report: InstanceReport; writtenAt: number }[]
   readonly records: readonly StoredRecord[]
   readonly skipped: readonly { key: string; problem: string }[]
-  /** How many instances fail their probes with the last good values. */
-  readonly down: number
 }
 
 /** Snapshots share the entries of unchanged keys. */
@@ -63,26 +70,18 @@ export function readReports(entries: readonly ReportEntry[]): Reports {
   const found: Reports['found'][number][] = []
   const skipped: Reports['skipped'][number][] = []
   const records: StoredRecord[] = []
-  let down = 0
   for (const entry of entries) {
-    const key = entry.key.toString()
-    if (entry.isLeased && isDownKey(key)) down++
+    const [key, writtenAt] = [entry.key.toString(), entry.modRevision]
     if (isRolloutKey(key) && !isRecordKey(key)) continue
     const parsed = parsedEntries.get(entry) ?? parseEntry(entry)
     parsedEntries.set(entry, parsed)
     if ('problem' in parsed) skipped.push({ key, problem: parsed.problem })
-    else if ('record' in parsed) records.push({ key, ...parsed, writtenAt: entry.modRevision })
-    else found.push({ key, report: parsed.report, writtenAt: entry.modRevision })
+    else if ('report' in parsed) found.push({ key, report: parsed.report, writtenAt })
+    else if (parsed.record) records.push({ key, record: parsed.record, writtenAt })
   }
-  const rejected = records.map(({ record }) => record).filter(({ candidate }) => candidate?.verdict)
-  const scopes = [...found.map(({ report }) => report), ...rejected].flatMap(scopesOf)
-  return {
-    found,
-    records,
-    skipped,
-    down,
-    scopes: new Map(scopes.map((scope) => [idOf(scope), scope])),
-  }
+  const tried = records.map(({ record }) => record).filter(({ trial }) => trial)
+  const scopes = [...found.map(({ report }) => report), ...tried].flatMap(scopesOf)
+  return { found, records, skipped, scopes: new Map(scopes.map((scope) => [idOf(scope), scope])) }
 }
 
 /** @throws if there are too many to follow */
@@ -127,7 +126,7 @@ export class Surveyor {
   /** `settings` has the keys of each scope that may be read, by ID. */
   survey(
     revision: number,
-    { found, records, skipped, down }: Reports,
+    { found, records, skipped }: Reports,
     settings: ReadonlyMap<string, readonly SettingEntry[]>,
   ): InstanceSurvey {
     const observed = new Map<string, Observed>()
@@ -145,17 +144,26 @@ export class Surveyor {
       const unreadable = report.prefixes.filter((_, at) => stored[at] === undefined)
       const instance = { key, report, state: judgeInstance(report, writtenAt, stored), unreadable }
       const { record } = records.find((each) => isMember(instance, each)) ?? {}
-      const state = record ? judgeMember(instance, writtenAt, record) : instance.state
+      const state = record && lacksHiddenChange(instance, record) ? 'behind' : instance.state
       return { instance: { ...instance, state }, writtenAt }
     })
     this.#previous = observed
-    const instances = withoutPastFailures(judged)
-    const fleets = records.map((each) => ({
+    const present = withoutPastFailures(judged)
+    const standings = records.map((each) => ({
+      ...each,
+      standing: standingOf(each, present, storedOf(each.record)),
+    }))
+    const failed = standings.filter(({ standing }) => standing === 'halted').map(failedKeyOf)
+    const instances = present.map(
+      (each): Instance => (failed.includes(each.key) ? { ...each, state: 'rejecting' } : each),
+    )
+    const fleets = standings.map((each) => ({
       ...each,
       members: instances.filter((instance) => isMember(instance, each)),
-      standing: standingOf(each, instances, storedOf(each.record)),
     }))
-    return { revision, instances, fleets, skipped, down }
+    const listed = new Set(present)
+    const departed = judged.map(({ instance }) => instance).filter((each) => !listed.has(each))
+    return { revision, instances, departed, fleets, skipped }
   }
 }
 
