@@ -7,6 +7,7 @@ import {
 } from '../../../src/client/concurrency/index.js'
 import { RemoteWatch, type WatchHost } from '../../../src/client/transport/remote-watch.js'
 import type { WatchStream } from '../../../src/store/watch/index.js'
+import { KeysService } from '../../../src/wire/generated/services.js'
 import { onlyReads } from '../../../src/wire/index.js'
 import type { SimulatedProcess } from '../world/process.js'
 import type { Server, User } from './server.js'
@@ -19,6 +20,7 @@ const firstContactMs = 3000
 export class Connection implements StoreCalls {
   readonly endpoints = ['simulated:2379']
   wasReached = false
+  hasWritten = false
   private readonly identity: { caller: { user: User } }
   private readonly streams = new Map<RemoteWatch, WatchStream | undefined>()
   private readonly revoked: RevokedLeases
@@ -77,6 +79,7 @@ export class Connection implements StoreCalls {
   }
 
   call(method, request, options?: CallOptions) {
+    this.hasWritten ||= method.path === KeysService.import.path
     const serve = () => this.server.call(method, method.request.create(request), this.identity)
     return this.request(serve, options)
   }
@@ -95,6 +98,7 @@ export class Connection implements StoreCalls {
     const { server } = this
     return this.request(() => {
       server.writes++
+      this.hasWritten = true
       return server.store[name](request, { ...this.identity, reason: options?.reason })
     }, options)
   }

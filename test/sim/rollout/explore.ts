@@ -3,10 +3,8 @@ import { type ExploreOptions, explore, type Scenario } from '../run/exploration.
 import { seedJitter } from '../run/jitter.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { Fleet } from './fleet.js'
-import { checkFleet } from './fleet-rules.js'
-import { checkHealth } from './health-rules.js'
-import { provenMs } from './ledger.js'
-import { checkNodeFleet } from './node-rules.js'
+import { checkGuarantee } from './guarantee.js'
+import { checkVerdicts } from './verdict-rules.js'
 import { Operator } from './operator.js'
 import { drawScenario, parseScenario } from './scenario.js'
 import { Server } from './server.js'
@@ -18,7 +16,7 @@ export function runRolloutSeed(seed: number, options: ExploreOptions = {}) {
   return explore(play, seed, steps ? parseScenario(steps) : drawScenario(seed, members), options)
 }
 
-/** Passes `work` a fleet that serves good values. */
+/** Passes `work` a fleet that serves good values, unless it is `cold`. */
 export async function withFleet<T>(
   seed: number,
   { size, features }: Omit<Scenario<Feature>, 'steps'>,
@@ -35,7 +33,12 @@ export async function withFleet<T>(
   )
   await fleet.write({ a: 'good', b: 'good', x: 'good' })
   while (fleet.pods.length < size) fleet.add()
-  await fleet.settle(setup.has('young') ? 5000 : provenMs)
+  if (setup.has('cold')) return await work(fleet)
+  const { ledger, pods } = fleet
+  const hasWorked = () => pods.every(({ program }) => program && ledger.hasWorked(program.run))
+  const hasStarted = await fleet.until(hasWorked, setup.startMs + setup.turnMs + 5000)
+  if (!hasStarted || ledger.trials.length > 0)
+    ledger.violate('liveness, a first start is held up', `${ledger.trials.length} trials`)
   return await work(fleet)
 }
 
@@ -50,9 +53,8 @@ function play(seed: number, scenario: Scenario<Feature>, note?: (line: string) =
       }
       fleet.note('the faults stop')
       await stage.operator.finish()
-      checkFleet(fleet.ledger)
-      checkHealth(fleet.ledger)
-      checkNodeFleet(fleet.ledger)
+      checkGuarantee(fleet.ledger)
+      checkVerdicts(fleet.ledger)
     } catch (error) {
       fleet.ledger.violate('the run fails', error.stack)
     }

@@ -1,13 +1,13 @@
 import { asProgram } from '../../../src/base/caller.js'
 import { prefixRange } from '../../../src/base/encoding/bytes.js'
 import type { Random } from '../../../src/base/random.js'
-import { deleteOp, EventType, putOp } from '../../../src/wire/index.js'
+import { deleteOp, EventType, type KeyValue, putOp } from '../../../src/wire/index.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { Ledger } from './ledger.js'
 import { Pod, type Surroundings } from './pod.js'
 import type { Server } from './server.js'
 import type { Setup } from './setup.js'
-import { type Kind, prefixes, storedKey } from './values.js'
+import { type Kind, keys, prefixes, reportPrefix, storedKey, type Values } from './values.js'
 
 /** The pods of one service, its store, and whoever changes them. */
 export class Fleet implements Surroundings {
@@ -29,6 +29,7 @@ export class Fleet implements Surroundings {
     this.random = server.random
     this.ledger = new Ledger(setup, () => this.clock.nowMs())
     for (const prefix of prefixes) this.recordChanges(prefix)
+    this.recordReports()
   }
 
   /** Writes new values in one revision, even during an outage. An absent kind deletes the key. */
@@ -36,37 +37,59 @@ export class Fleet implements Surroundings {
     const success = Object.entries(kinds).map(([name, kind]) => {
       const key = Buffer.from(storedKey(name))
       if (kind === undefined) return deleteOp({ key })
-      const detectable = (!this.setup.has('ready') && { hang: 'crash', sick: 'late' }[kind]) || kind
+      const isUnseen = !this.setup.has('schema') && kind === 'invalid'
+      const unprobed = !this.setup.has('ready') && { hang: 'crash', sick: 'late' }[kind]
+      const detectable = isUnseen ? 'crash' : unprobed || kind
       return putOp({ key, value: Buffer.from(`${detectable}-${++this.serial}`) })
     })
     await this.clock.complete(this.server.store.txn({ success }, asProgram))
   }
 
+  /** Writes stored values again, without a lease. An absent one is deleted. */
+  async restore(values: Values, names = keys.filter((key) => key !== 'l')): Promise<void> {
+    const success = names.map((name) => {
+      const key = Buffer.from(storedKey(name))
+      return values[name] ? putOp({ key, value: Buffer.from(values[name]) }) : deleteOp({ key })
+    })
+    await this.clock.complete(this.server.store.txn({ success }, asProgram))
+  }
+
+  /** Writes `l`, always with the same value, and lets it expire. */
+  async lease(ttl: number): Promise<void> {
+    const { store } = this.server
+    const { id: lease } = await this.clock.complete(store.leaseGrant({ ttl }, asProgram))
+    const put = { key: Buffer.from(storedKey('l')), value: Buffer.from('good-0'), lease }
+    await this.clock.complete(store.put(put, asProgram))
+    this.ledger.disturb('lease', undefined, (ttl + 2) * 1000)
+  }
+
   async compact(): Promise<void> {
     const { store } = this.server
-    this.ledger.compactions.push(this.clock.nowMs())
     // A write elsewhere, because a revision can be compacted only once.
-    const compacting = store
-      .put({ key: Buffer.from('other') }, asProgram)
-      .then(({ header }) => store.compact({ revision: header.revision }, asProgram))
+    const compacting = store.put({ key: Buffer.from('other') }, asProgram).then(({ header }) => {
+      this.ledger.compactions.push({ atMs: this.clock.nowMs(), revision: header.revision })
+      return store.compact({ revision: header.revision }, asProgram)
+    })
     await this.clock.complete(compacting)
   }
 
   add(version = this.version): Pod {
     const pod = new Pod(this, version)
-    this.ledger.disturb('arrival', pod.record)
     this.pods.push(pod)
     return pod
   }
 
   remove(pod: Pod): void {
-    this.ledger.disturb(pod.isHealthy ? 'drain' : 'signal', pod.record)
     this.pods.splice(this.pods.indexOf(pod), 1)
     pod.remove()
   }
 
-  /** `last` is the pod whose program started last. A number wraps around. */
+  /** `last` is the pod whose program started last, and `oldest` the coordinator. A number wraps around. */
   pod(name: string): Pod {
+    if (name === 'oldest') {
+      const bornMs = (pod: Pod) => pod.life?.record.reports.at(-1)?.fromMs ?? Infinity
+      return this.pods.reduce((a, b) => (bornMs(b) < bornMs(a) ? b : a))
+    }
     if (name !== 'last') return this.pods[Number(name) % this.pods.length]
     const startOf = (pod: Pod) => pod.record.runs.at(-1)?.startMs ?? 0
     return this.pods.reduce((a, b) => (startOf(b) > startOf(a) ? b : a))
@@ -81,7 +104,7 @@ export class Fleet implements Surroundings {
     while (old.length > 0) {
       const leaving = old.splice(0, batch)
       const added = leaving.map(() => this.add())
-      const isUp = await this.until(() => added.every((pod) => pod.isServing), 130_000)
+      const isUp = await this.until(() => added.every((pod) => pod.isServing), 40_000)
       for (const pod of isUp ? leaving : added) this.remove(pod)
       if (isUp) continue
       this.version = previous
@@ -102,30 +125,41 @@ export class Fleet implements Surroundings {
     return true
   }
 
-  /** Waits until the network works, and good programs have served for longer than a lease lasts. */
-  async settle(quietMs = 20_000): Promise<void> {
-    const { ledger, clock, setup } = this
-    const isQuiet = () => {
-      const sinceMs = clock.nowMs() - quietMs - setup.probingMs
-      return (
-        Math.max(ledger.stored.atMs, ledger.retries.at(-1) ?? 0) < sinceMs &&
-        ledger.disturbancesIn(sinceMs, Infinity).length === 0 &&
-        this.pods.every(({ isServing, program }) => {
-          return isServing && program.run.behaviour === 'good' && program.run.readyMs < sinceMs
-        })
-      )
-    }
-    const canServe = ({ record }: Pod) => ledger.canServe(record, clock.nowMs())
-    await this.until(isQuiet, 130_000)
-    if (this.pods.every(canServe)) await this.until(isQuiet, 12 * setup.turnMs + quietMs)
+  /** Waits until the faults are over, no trial is under way and every program has been ready. */
+  async settle(): Promise<void> {
+    const { ledger, clock } = this
+    const isQuiet = () =>
+      ledger.stored.atMs < clock.nowMs() - 2000 &&
+      ledger.disturbancesIn(clock.nowMs(), Infinity).length === 0 &&
+      [undefined, 'halted'].includes(ledger.record?.trial?.stage) &&
+      this.pods.every(({ isServing, program }) => isServing && ledger.hasWorked(program.run))
+    await this.until(isQuiet, this.rolloutMs)
+  }
+
+  /** The most that a good change takes in a calm fleet. Fleets of 7 have the most waves. */
+  get rolloutMs(): number {
+    return this.setup.bakeMs + 8 * this.setup.turnMs + 5000
   }
 
   private recordChanges(prefix: string): void {
-    const { ledger } = this
+    this.watch(prefix, (name, { modRevision }, value) => {
+      this.ledger.change(modRevision, name, value?.toString())
+    })
+  }
+
+  private recordReports(): void {
+    this.watch(reportPrefix, (name, _, value) => {
+      if (!name.includes('/')) return this.ledger.report(name, value !== undefined)
+      this.note(`the record is ${value?.toString().replace(/^.*?"stable"|,"marks":.*?]/g, '')}`)
+      this.ledger.decide(JSON.parse(value.toString()))
+    })
+  }
+
+  private watch(prefix: string, receive: (name: string, kv: KeyValue, value?: Buffer) => void) {
     const send = ({ events }) => {
       for (const { type, kv } of events) {
-        const value = type === EventType.PUT ? kv.value.toString() : undefined
-        ledger.change(kv.modRevision, kv.key.toString().slice(prefix.length), value)
+        const value = type === EventType.PUT ? kv.value : undefined
+        receive(kv.key.toString().slice(prefix.length), kv, value)
       }
       return true
     }

@@ -1,75 +1,101 @@
-// What happened, as seen from outside. Nothing here comes from a report, a record or a cache file.
+// What happened, as seen from outside. Of the product's bookkeeping, it has only what the guarantee is
+// stated in: what the record called stable, whom it admitted, and when each report existed.
 
+import type { RolloutRecord, Version } from '../../../src/client/rollout/state/rollout-record.js'
 import type { Setup } from './setup.js'
-import { behaviourOf, idOf, type Kind, type Values } from './values.js'
-
-/** A program that lasts this long has outlived the minute in which an exit counts. */
-export const provenMs = 75_000
-/** How long the report or the turn of a killed process may last. */
-export const leaseMs = 17_000
-/** The most that it takes to see two probes fail, and to tell the fleet. */
-export const lapseMs = 4500
+import { idOf, type Kind, type Values } from './values.js'
 
 /** A revision that changed the settings. */
 export interface Change {
   readonly revision: number
   readonly atMs: number
-  readonly keys: readonly string[]
   /** All settings after it. */
   readonly values: Values
   readonly id: string
 }
 
-export interface PodRecord {
-  readonly name: string
-  readonly version: number
+/** A time is infinite until it has come. */
+export interface Period {
   readonly fromMs: number
   toMs: number
+}
+
+export interface PodRecord extends Period {
+  readonly name: string
+  readonly version: number
   readonly runs: Run[]
 }
 
-/** One start of the program. A time is infinite until it has come. */
-export interface Run {
+/** One process of `run`, or of a Node service. */
+export interface Life extends Period {
+  /** That of its report. */
+  readonly name: string
   readonly pod: PodRecord
+  readonly hadCache: boolean
+  readonly runs: Run[]
+  readonly log: string[]
+  readonly signals: { readonly signal: string; readonly atMs: number }[]
+  /** When its report existed. */
+  readonly reports: Period[]
+}
+
+/** One start of the program. */
+export interface Run {
+  readonly life: Life
   readonly values: Values
   readonly id: string
   readonly behaviour: Kind
-  /** When its `run` process started, and what that printed. */
-  readonly life: { readonly fromMs: number; readonly log: string[] }
   readonly startMs: number
   readyMs: number
-  hasPassedProbe?: boolean
+  /** When it first passed a probe. */
+  passedMs?: number
+  /** When it failed a probe, although it had started up. */
+  readonly failedProbes: number[]
   /** When its values made it stop serving, although it kept running. */
   sickMs: number
   endMs: number
-  /** `finished` is an exit with 0. `stopped` is by `run`, `killed` hits only the program, and `fault` and `oom` hit `run`. */
-  ending?: 'exited' | 'finished' | 'stopped' | 'probed' | 'killed' | 'fault' | 'oom'
+  /**
+   * `exited` is by its values, `starved` for lack of the database, and `finished` with 0. `stopped` is by
+   * the rollout, `killed` hits only the program, and `probed`, `fault` and `oom` hit the whole process.
+   */
+  ending?: 'exited' | 'starved' | 'finished' | 'stopped' | 'killed' | 'probed' | 'fault' | 'oom'
 }
 
-export interface Disturbance {
-  /** `drain` is SIGTERM for a healthy instance. `database` fails all probes, and `ailment` those of one proven program. */
-  readonly kind:
-    | 'network'
-    | 'signal'
-    | 'drain'
-    | 'probe'
-    | 'crash'
-    | 'arrival'
-    | 'database'
-    | 'ailment'
+export interface Disturbance extends Period {
+  /** `database` fails all probes, and `ailment` those of one program. */
+  readonly kind: 'network' | 'database' | 'ailment' | 'jobs' | 'lease'
   /** Absent if it concerns all. */
   readonly pod?: PodRecord
-  readonly fromMs: number
-  readonly toMs: number
+}
+
+export interface Trial extends Period {
+  readonly id: number
+  readonly change: Change
+  /** When each process was first admitted. */
+  readonly admitted: Map<Life, number>
+  stage: string
+  halt?: { readonly atMs: number; readonly cause: string; readonly by: Life | undefined }
+}
+
+/** One write of the record. */
+interface Decision {
+  readonly atMs: number
+  readonly stable: Change
+  readonly trial: Trial | undefined
 }
 
 export class Ledger {
   readonly changes: Change[] = []
   readonly pods: PodRecord[] = []
+  readonly lives = new Map<string, Life>()
   readonly runs: Run[] = []
   readonly disturbances: Disturbance[] = []
-  readonly compactions: number[] = []
-  readonly retries: number[] = []
+  readonly compactions: { readonly atMs: number; readonly revision: number }[] = []
+  readonly decisions: Decision[] = []
+  readonly trials: Trial[] = []
+  /** When the operator's commands ran. */
+  readonly retries: Period[] = []
+  readonly promotions: Period[] = []
   /** The first of each kind. */
   readonly violations = new Map<string, string>()
 
@@ -82,15 +108,57 @@ export class Ledger {
     return this.changes.at(-1)
   }
 
+  get record(): Decision | undefined {
+    return this.decisions.at(-1)
+  }
+
+  get stable(): Change {
+    return this.record?.stable ?? this.changes[0]
+  }
+
   violate(kind: string, detail: string): void {
     if (!this.violations.has(kind)) this.violations.set(kind, detail)
   }
 
   change(revision: number, key: string, value: string | undefined): void {
     const values = { ...this.stored?.values, [key]: value }
-    const others = this.stored?.revision === revision ? this.changes.pop().keys : []
-    const keys = [...others, key]
-    this.changes.push({ revision, atMs: this.nowMs(), keys, values, id: idOf(values) })
+    if (this.stored?.revision === revision) this.changes.pop()
+    this.changes.push({ revision, atMs: this.nowMs(), values, id: idOf(values) })
+  }
+
+  addLife(name: string, pod: PodRecord, hadCache: boolean): Life {
+    const lists = { runs: [], log: [], signals: [], reports: [] }
+    this.lives.set(name, { name, pod, hadCache, fromMs: this.nowMs(), toMs: Infinity, ...lists })
+    return this.lives.get(name)
+  }
+
+  report(name: string, exists: boolean): void {
+    const reports = this.lives.get(name)?.reports ?? []
+    const isOpen = reports.at(-1)?.toMs === Infinity
+    if (exists && !isOpen) reports.push({ fromMs: this.nowMs(), toMs: Infinity })
+    else if (!exists && isOpen) reports.at(-1).toMs = this.nowMs()
+  }
+
+  decide({ stable, trial, wave }: RolloutRecord): void {
+    const atMs = this.nowMs()
+    const changeOf = ({ state }: Version) =>
+      this.changes.findLast(({ revision }) => revision <= state.revision)
+    let current = this.record?.trial
+    if (current?.id !== trial?.id) {
+      if (current) current.toMs = atMs
+      const period = { fromMs: atMs, toMs: Infinity, admitted: new Map(), stage: '' }
+      current = trial && { id: trial.id, change: changeOf(trial.version), ...period }
+      if (current) this.trials.push(current)
+    }
+    this.decisions.push({ atMs, stable: changeOf(stable), trial: current })
+    if (trial === undefined) return
+    const { stage } = trial
+    current.stage = stage.name
+    if (stage.name === 'halted')
+      current.halt ??= { atMs, cause: stage.cause, by: this.lives.get(stage.failure.instance) }
+    if (stage.name !== 'baking' && stage.name !== 'spreading') return
+    for (const life of wave.map((name) => this.lives.get(name)))
+      if (!current.admitted.has(life)) current.admitted.set(life, atMs)
   }
 
   disturb(kind: Disturbance['kind'], pod?: PodRecord, durationMs = 0): void {
@@ -98,125 +166,62 @@ export class Ledger {
   }
 
   disturbancesIn(fromMs: number, toMs: number): Disturbance[] {
-    return this.disturbances.filter((each) => each.fromMs <= toMs && each.toMs >= fromMs)
+    return this.disturbances.filter((each) => overlaps(each, fromMs, toMs))
   }
 
-  /** Allows 5 s for reconnecting. Without a pod, any cut counts. */
-  wasOffline(pod: PodRecord | undefined, fromMs: number, toMs: number): boolean {
-    return this.disturbancesIn(fromMs - 5000, toMs).some(
-      (each) => each.kind === 'network' && (!pod || (each.pod ?? pod) === pod),
+  /** Allows 2 s for reconnecting. */
+  wasOffline(pod: PodRecord, fromMs: number, toMs: number): boolean {
+    return this.disturbancesIn(fromMs - 2000, toMs).some(
+      (each) => each.kind === 'network' && (each.pod ?? pod) === pod,
     )
   }
 
   lacksDatabase(fromMs: number, toMs = fromMs): boolean {
-    return this.disturbancesIn(fromMs, toMs).some(({ kind }) => kind === 'database')
+    return this.disturbances.some((each) => each.kind === 'database' && overlaps(each, fromMs, toMs))
   }
 
-  /** Whether the database was down before the first program of that process was ready. */
-  startsInOutage({ fromMs }: Run['life']): boolean {
-    return this.lacksDatabase(fromMs, fromMs + this.setup.turnMs)
+  /** Whether it has good values, and has been ready for long enough that `run` must have seen it. */
+  hasWorked(run: Run): boolean {
+    const { setup } = this
+    const seenMs = setup.has('ready') ? (run.passedMs ?? Infinity) : run.startMs + 3000
+    const sinceMs = Math.max(run.readyMs, seenMs) + setup.probingMs + 500
+    return run.behaviour === 'good' && sinceMs < Math.min(run.endMs, this.nowMs())
   }
 
-  podsAt(atMs: number): PodRecord[] {
-    return this.pods.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs)
+  /** Whether a program had stayed healthy with these values for the bake time by then, or finished a job. */
+  isProven(id: string, byMs: number): boolean {
+    return this.runs.some((run) => {
+      if (run.id !== id) return false
+      if (run.ending === 'finished' && run.endMs <= byMs) return true
+      const sinceMs = this.setup.has('ready') ? (run.passedMs ?? Infinity) : run.startMs
+      return Math.min(servedUntil(run), byMs) - sinceMs >= this.setup.bakeMs
+    })
   }
 
-  storedAt(atMs: number): Change {
-    return this.changes.findLast((change) => change.atMs <= atMs) ?? this.changes[0]
+  /** Whether the history no longer had the stable values at some time in this period. */
+  wasStableCompacted(fromMs: number, toMs: number): boolean {
+    return this.decisionsIn(fromMs, toMs).some(({ stable }) => {
+      const next = this.changes.find(({ revision }) => revision > stable.revision)
+      return this.compactions.some(({ atMs, revision }) => atMs <= toMs && revision >= next?.revision)
+    })
   }
 
-  /** How long a run had served by then. */
-  servedMs(run: Run, byMs = this.nowMs()): number {
-    const outages = this.disturbances.filter(
-      ({ kind, fromMs }) => kind === 'database' && fromMs < run.endMs,
-    )
-    // Its minute starts over after each outage that interrupts it.
-    const sinceMs = outages.reduce(
-      (sinceMs, { fromMs, toMs }) =>
-        fromMs < Math.min(sinceMs + provenMs, byMs) ? Math.max(sinceMs, toMs + 5000) : sinceMs,
-      run.readyMs,
-    )
-    return Math.min(servedUntil(run), byMs) - sinceMs
+  /** Those that were in force at some time in this period. */
+  decisionsIn(fromMs: number, toMs: number): Decision[] {
+    return inForce(this.decisions, fromMs, toMs)
   }
 
-  /** Whether `run` must have seen it become ready by then. */
-  hasWorked(run: Run, byMs?: number): boolean {
-    return run.behaviour === 'good' && this.servedMs(run, byMs) > this.setup.probingMs + 4000
-  }
-
-  /** Whether its values were good beyond doubt by then. */
-  isProven(run: Run, byMs: number): boolean {
-    const hasFinished = run.ending === 'finished' && run.endMs + 2000 < byMs
-    return (
-      this.servedMs(run, byMs) >= provenMs ||
-      (hasFinished && !this.wasOffline(run.pod, run.life.fromMs, run.endMs + 2000))
-    )
-  }
-
-  hasCache(pod: PodRecord, atMs: number): boolean {
-    // Beside the newest values, a cache has the last that lasted a minute. Those may predate version 3.
-    const isKept = (run: Run) =>
-      pod.version === 3 ? this.isProven(run, atMs) : this.hasWorked(run, atMs)
-    return !this.setup.has('uncached') && pod.runs.some(isKept)
-  }
-
-  /** The index of the last change that was good beyond doubt by then. */
-  lastProven(atMs: number): number {
-    const proven = this.runs.filter((run) => this.isProven(run, atMs))
-    return this.changes.findLastIndex(
-      ({ id, atMs: writtenMs }, index) =>
-        index === 0 || proven.some((run) => run.id === id && run.startMs >= writtenMs),
-    )
-  }
-
-  /** Whether the history still has those values, and they suit this pod. */
-  hasHistory({ version }: PodRecord, atMs: number): boolean {
-    const at = this.lastProven(atMs)
-    const replacedMs = this.changes[at + 1]?.atMs ?? Infinity
-    return (
-      behaviourOf(this.changes[at].values, version) === 'good' &&
-      !this.compactions.some((each) => each >= replacedMs && each <= atMs)
-    )
-  }
-
-  /** Whether a pod could have found good values other than the stored ones. */
-  hasFallback(pod: PodRecord, atMs: number): boolean {
-    if (this.hasCache(pod, atMs)) return true
-    return this.hasHistory(pod, atMs) && !this.wasOffline(pod, atMs - 10_000, atMs)
-  }
-
-  canServe(pod: PodRecord, atMs: number): boolean {
-    const isStoredGood = behaviourOf(this.storedAt(atMs).values, pod.version) === 'good'
-    return isStoredGood || this.hasFallback(pod, atMs)
-  }
-
-  /** Whether faults since then could pass for a failure: a crash, or two unfinished attempts. */
-  mayLookBad(sinceMs: number, untilMs = this.nowMs()): boolean {
-    const faults = this.disturbancesIn(sinceMs, untilMs).filter(
-      ({ kind }) => !['arrival', 'drain', 'ailment'].includes(kind),
-    )
-    const [first] = faults
-    if (first?.kind === 'database' && this.endsInRetreat(first)) return true
-    return faults.length > 1 || first?.kind === 'crash'
-  }
-
-  /** Whether a start failed in this outage, and the return to earlier values got past its end. */
-  private endsInRetreat({ fromMs, toMs }: Disturbance): boolean {
-    return this.runs.some(
-      ({ id, ending, startMs, endMs }) =>
-        ending === 'stopped' &&
-        id === this.storedAt(endMs).id &&
-        fromMs < startMs + this.setup.turnMs &&
-        fromMs < endMs &&
-        Math.abs(toMs - endMs) < this.setup.startMs + 5000,
-    )
+  storedIn(fromMs: number, toMs: number): Change[] {
+    return inForce(this.changes, fromMs, toMs)
   }
 }
 
-/** Whether the values ended it, or made something end it. */
-export function hasFailed({ ending, behaviour, sickMs }: Run): boolean {
-  const isStuck = behaviour === 'hang' || sickMs < Infinity
-  return ['exited', 'oom'].includes(ending) || (isStuck && ['stopped', 'probed'].includes(ending))
+function inForce<T extends { readonly atMs: number }>(list: T[], fromMs: number, toMs: number): T[] {
+  return list.filter(({ atMs }, at) => atMs <= toMs && (list[at + 1]?.atMs ?? Infinity) >= fromMs)
+}
+
+export function overlaps(period: Period, fromMs: number, toMs = fromMs): boolean {
+  return period.fromMs <= toMs && period.toMs >= fromMs
 }
 
 export function servedUntil({ sickMs, endMs }: Run): number {
@@ -225,6 +230,6 @@ export function servedUntil({ sickMs, endMs }: Run): number {
 
 export const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`
 
-export function describe({ pod, id, startMs }: Run): string {
-  return `${pod.name} starts with "${id}" at ${seconds(startMs)}`
+export function describe({ life, id, startMs }: Run): string {
+  return `${life.pod.name} starts with "${id}" at ${seconds(startMs)}`
 }

@@ -8,16 +8,10 @@ import type { Identity } from '../../../src/client/rollout/reporter.js'
 import { textValues } from '../../../src/client/values.js'
 import type { Connection } from './connection.js'
 
-/** The file beside the cache, which outlasts a process. */
-export interface Volume {
-  note?: string
-}
-
 interface Machine {
   readonly clock: Clock
   readonly identity: Identity
   readonly cache?: CacheStorage
-  readonly volume: Volume
   warn(message: string): void
 }
 
@@ -28,7 +22,6 @@ export class NodeProcess implements ConfigHost {
   /** `process.exitCode` */
   code = 0
   private readonly idleListeners = new Set<(code: number) => void>()
-  private readonly exitListeners = new Set<(code: number) => void>()
 
   constructor(private readonly machine: Machine) {}
 
@@ -44,35 +37,12 @@ export class NodeProcess implements ConfigHost {
     for (const listener of [...this.idleListeners]) listener(this.code)
   }
 
-  /** Emits `exit`. The caller must end the process before any time passes. */
-  exit(code: number): void {
-    for (const listener of [...this.exitListeners]) listener(code)
-  }
-
   readonly cacheAt = () => this.machine.cache
   readonly newIdentity = () => this.machine.identity
   readonly warn = (message: string) => this.machine.warn(message)
   readonly exitCode = () => this.code
-  readonly onIdle = subscriberTo(this.idleListeners)
-  readonly onExit = subscriberTo(this.exitListeners)
-
-  noteBeside() {
-    const { volume } = this.machine
-    return {
-      read: async () => volume.note,
-      create: (text: string) => {
-        volume.note ??= text
-      },
-      remove: async () => {
-        volume.note = undefined
-      },
-    }
-  }
-}
-
-function subscriberTo<Listener>(listeners: Set<Listener>) {
-  return (listener: Listener) => {
-    listeners.add(listener)
-    return () => void listeners.delete(listener)
+  readonly onIdle = (listener: (code: number) => void) => {
+    this.idleListeners.add(listener)
+    return () => void this.idleListeners.delete(listener)
   }
 }

@@ -1,10 +1,13 @@
 import type { InstanceHost, InstanceSettings } from '../../../src/cli/commands/run/instance.js'
 import type { Config } from '../../../src/client/config/config.js'
 import type { Connection } from './connection.js'
-import { NodeProcess, type Volume } from './node-process.js'
+import { NodeProcess } from './node-process.js'
 import type { SimulatedProgram } from './program.js'
 import type { Setup } from './setup.js'
-import type { Values } from './values.js'
+import { failsSchema, type Values } from './values.js'
+
+/** How long the requests that follow `beforeExit` keep a process alive. */
+const lingerMs = 700
 
 /**
  * A service that uses `client.config` with `rolling`, in the place of `run`. Its `change` listener
@@ -21,25 +24,28 @@ export class NodeService {
     private readonly settings: InstanceSettings,
     private readonly host: InstanceHost,
     private readonly setup: Setup,
-    volume: Volume,
+    private readonly version: number,
   ) {
     const warn = (message: string) => host.stderr.write(message)
-    this.node = new NodeProcess({ ...host, volume, warn })
+    this.node = new NodeProcess({ ...host, warn })
   }
 
   /** Resolves with the exit code. */
   run(connection: Connection): Promise<number> {
-    const { prefixes, required, under: report, minReadyMs } = this.settings
+    const { prefixes, required, under: report, minReadyMs, bakeMs } = this.settings
     const { probe } = this.host
-    const rolling = { minReadyMs, ready: probe && ((_, signal) => probe(new Map(), signal)) }
+    const ready = probe && ((_, signal) => probe(new Map(), signal))
+    const rolling = { minReadyMs, bakeTimeMs: bakeMs, ready }
+    const validate = (value: Values) =>
+      this.setup.has('schema') && failsSchema(value, this.version)
+        ? { issues: [{ message: 'is invalid' }] }
+        : { value }
+    const schema = { '~standard': { version: 1, vendor: 'sim', validate } }
     const onError = (error: Error) => this.node.warn(error.message)
     return new Promise((resolve, reject) => {
-      this.exit = (code) => {
-        this.node.exit(code)
-        resolve(code)
-      }
+      this.exit = resolve
       this.node
-        .config(connection, [...prefixes], { required, report, rolling, onError })
+        .config(connection, [...prefixes], { required, report, rolling, onError }, schema)
         .then((config) => {
           if (this.isStopping) return
           this.config = config as Config<Values>
@@ -59,6 +65,7 @@ export class NodeService {
   }
 
   private change(values: Values): void {
+    if (this.isStopping) return
     this.program.end('stopped')
     const program = this.use(values)
     if (!this.setup.has('throwing') || program.run.behaviour !== 'crash') return
@@ -74,13 +81,11 @@ export class NodeService {
     this.program = program
     void program.exited.then((code) => {
       if (program !== this.program || this.isStopping) return
-      if (code === 0) {
-        this.node.idle()
-        return this.close()
-      }
-      // Nothing outlives it to tell the fleet, as with a killed container.
-      if (program.run.ending === 'exited') program.run.ending = 'oom'
-      this.exit(1)
+      if (code !== 0 && !this.setup.has('orderly')) return this.exit(255)
+      this.isStopping = true
+      this.node.code = code
+      this.node.idle()
+      this.host.clock.schedule(lingerMs, () => this.exit(code))
     })
     return program
   }

@@ -1,17 +1,18 @@
 import { messageOf } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
+import type { Layer } from '../../../src/cli/commands/run/environment.js'
 import { Instance, type InstanceHost } from '../../../src/cli/commands/run/instance.js'
+import { SchemaError } from '../../../src/cli/commands/run/settings-schema.js'
 import { HookError } from '../../../src/cli/commands/transfer/shell-hook.js'
 import type { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
-import { type Ledger, type PodRecord, type Run, servedUntil } from './ledger.js'
-import type { Volume } from './node-process.js'
+import { type Ledger, type Life, type PodRecord, type Run, servedUntil } from './ledger.js'
 import { NodeService } from './node-service.js'
 import { SimulatedProgram } from './program.js'
 import type { Server } from './server.js'
 import type { Setup } from './setup.js'
-import { prefixes, reportPrefix } from './values.js'
+import { failsSchema, prefixes, reportPrefix } from './values.js'
 
 const notReady = new HookError('--ready exited with code 1', '')
 
@@ -27,7 +28,8 @@ export interface Surroundings {
 }
 
 /** One process of `metastore run`. */
-interface Life {
+interface Container {
+  readonly record: Life
   readonly process: SimulatedProcess
   readonly connection: Connection
   readonly instance: Instance | NodeService
@@ -37,9 +39,8 @@ interface Life {
 /** A place for one instance, under a supervisor that restarts it and has a liveness probe. */
 export class Pod {
   readonly record: PodRecord
-  private life: Life | undefined
+  life: Container | undefined
   private cacheText: string | undefined
-  private readonly volume: Volume = {}
   private cutUntilMs = 0
   /** The failures in a row, which lengthen the pause before a restart. */
   private exits = 0
@@ -63,22 +64,13 @@ export class Pod {
     return this.program?.isServing === true
   }
 
-  /** Whether it serves, reaches the store, and has passed its recent probes. */
-  get isHealthy(): boolean {
-    const { ledger, clock } = this.fleet
-    const isSeen = this.isServing && this.program.run.readyMs < clock.nowMs() - 500
-    if (ledger.wasOffline(this.record, clock.nowMs(), clock.nowMs())) return false
-    // Without a probe, `run` cannot tell a healthy start from one that a liveness probe stops.
-    if (isSeen && !this.fleet.setup.has('ready')) return ledger.hasWorked(this.program.run)
-    return isSeen && !ledger.lacksDatabase(clock.nowMs() - 5000, clock.nowMs())
-  }
-
   /** Signals `run`, which the supervisor then restarts. SIGKILL also hits the program. */
   signal(signal: 'SIGTERM' | 'SIGKILL', ending: Run['ending'] = 'fault'): void {
     const { life } = this
     if (life === undefined) return
     this.note(`gets ${signal}`)
     life.program?.end(ending)
+    life.record.signals.push({ signal, atMs: this.fleet.clock.nowMs() })
     if (signal === 'SIGKILL') this.exited(life, 137)
     else life.instance.receive(signal)
   }
@@ -90,6 +82,7 @@ export class Pod {
 
   cut(durationMs: number): void {
     const { clock, server } = this.fleet
+    this.fleet.ledger.disturb('network', this.record, durationMs)
     this.cutUntilMs = Math.max(this.cutUntilMs, clock.nowMs() + durationMs)
     server.networkChanged()
     clock.schedule(durationMs, () => server.networkChanged())
@@ -97,7 +90,7 @@ export class Pod {
 
   private start(): void {
     if (this.record.toMs < Infinity) return
-    const { clock, server, setup } = this.fleet
+    const { clock, server, setup, ledger, random } = this.fleet
     const pid = ++this.fleet.processes
     const process = new SimulatedProcess(clock, pid)
     const isCut = () => clock.nowMs() < this.cutUntilMs
@@ -109,13 +102,19 @@ export class Pod {
       variables: { inherited: {}, allowed: [] },
       minReadyMs: setup.minReadyMs || undefined,
       readyTimeoutMs: setup.readyTimeoutMs,
+      bakeMs: setup.has('brief') ? setup.bakeMs : undefined,
+      checkSchema: setup.has('schema') ? this.checkSchema : undefined,
     } as const
-    const host = this.hostOf(process, pid)
-    const life: Life = {
+    const identity = { host: this.record.name, pid, nonce: random.below(2 ** 32).toString(16) }
+    const name = Object.values(identity).join('-')
+    const record = ledger.addLife(name, this.record, this.cacheText !== undefined)
+    const host = { ...this.hostOf(process, record), identity }
+    const life: Container = {
+      record,
       process,
       connection: new Connection(server, process, 'service', isCut),
       instance: setup.has('node')
-        ? new NodeService(settings, host, setup, this.volume)
+        ? new NodeService(settings, host, setup, this.version)
         : new Instance(settings, host),
     }
     this.life = life
@@ -124,16 +123,21 @@ export class Pod {
       (code) => this.exited(life, code),
       (error) => {
         // Without the store and a cache, `run` has nothing to start with.
-        if (error.code === undefined) this.fleet.ledger.violate('run throws', error.stack)
+        if (error.code === undefined && !(error instanceof SchemaError)) this.fleet.ledger.violate('run throws', error.stack)
         this.note(messageOf(error))
         this.exited(life, 1)
       },
     )
   }
 
-  private hostOf(process: SimulatedProcess, pid: number): InstanceHost {
-    const { clock, ledger, random, setup } = this.fleet
-    const output = { fromMs: clock.nowMs(), log: [] }
+  private readonly checkSchema = (layers: readonly Layer[]): void => {
+    const entries = layers.flatMap((layer) => layer.entries)
+    const values = Object.fromEntries(entries.map(([key, value]) => [key, String(value)]))
+    if (failsSchema(values, this.version)) throw new SchemaError('the keys do not match --schema')
+  }
+
+  private hostOf(process: SimulatedProcess, life: Life): Omit<InstanceHost, 'identity'> {
+    const { ledger, random, setup } = this.fleet
     const afterDisk = <T>(work: () => T) =>
       new Promise<T>((resolve) => process.schedule(1 + random.below(20), () => resolve(work())))
     const cache = {
@@ -147,8 +151,7 @@ export class Pod {
     const spawn = (environment) => {
       const program = new SimulatedProgram(
         environment,
-        this.record,
-        output,
+        life,
         ledger,
         process,
         random,
@@ -160,13 +163,12 @@ export class Pod {
       return program
     }
     const write = (line: string) => {
-      output.log.push(line)
+      life.log.push(line)
       this.note(line.trimEnd())
     }
     const probe = () => (this.program?.passesProbe() ? Promise.resolve() : Promise.reject(notReady))
     return {
       clock: process,
-      identity: { host: this.record.name, pid, nonce: random.below(2 ** 32).toString(16) },
       cache: setup.has('uncached') ? undefined : cache,
       probe: setup.has('ready') ? probe : undefined,
       spawn,
@@ -175,8 +177,8 @@ export class Pod {
   }
 
   /** Acts once the program has not served for too long, counted from the start of `run`. */
-  private probeLiveness(life: Life, bornMs: number): void {
-    const { clock, setup, ledger } = this.fleet
+  private probeLiveness(life: Container, bornMs: number): void {
+    const { clock, setup } = this.fleet
     const served = this.record.runs.findLast(({ readyMs }) => readyMs < Infinity)
     const servedMs = served ? servedUntil(served) : 0
     const leftMs = Math.max(bornMs, servedMs) + setup.livenessMs - clock.nowMs()
@@ -186,17 +188,15 @@ export class Pod {
       return
     }
     this.note('fails its liveness probe')
-    // The probe can also hit a good start that follows a bad one.
-    if (!['hang', 'sick'].includes(life.program?.run.behaviour))
-      ledger.disturb('probe', this.record)
     this.signal(setup.has('brutal') ? 'SIGKILL' : 'SIGTERM', 'probed')
   }
 
-  private exited(life: Life, code: number): void {
+  private exited(life: Container, code: number): void {
     if (this.life !== life) return
     const { clock, random } = this.fleet
     this.note(`exits with ${code}`)
     life.program?.end('stopped')
+    life.record.toMs = clock.nowMs()
     life.process.end()
     life.connection.close()
     this.life = undefined

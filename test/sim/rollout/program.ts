@@ -1,7 +1,7 @@
 import type { Random } from '../../../src/base/random.js'
 import type { Environment, Program } from '../../../src/cli/commands/run/supervisor.js'
 import type { SimulatedProcess } from '../world/process.js'
-import type { Ledger, PodRecord, Run } from './ledger.js'
+import type { Ledger, Life, Run } from './ledger.js'
 import { behaviourOf, idOf, keys } from './values.js'
 
 /** The service, which does what its values say and tells the ledger. */
@@ -18,8 +18,7 @@ export class SimulatedProgram implements Program {
 
   constructor(
     environment: Environment,
-    pod: PodRecord,
-    life: Run['life'],
+    life: Life,
     private readonly ledger: Ledger,
     private readonly process: SimulatedProcess,
     private readonly random: Random,
@@ -27,26 +26,26 @@ export class SimulatedProgram implements Program {
   ) {
     const { setup, nowMs } = ledger
     const values = Object.fromEntries(keys.map((key) => [key, environment.get(key.toUpperCase())]))
-    const behaviour = behaviourOf(values, pod.version)
+    const behaviour = behaviourOf(values, life.pod.version)
     const times = { startMs: nowMs(), readyMs: Infinity, sickMs: Infinity, endMs: Infinity }
-    this.run = { pod, values, id: idOf(values), behaviour, life, ...times }
-    for (const { runs } of [ledger, pod]) runs.push(this.run)
+    const run: Run = { life, values, id: idOf(values), behaviour, failedProbes: [], ...times }
+    this.run = run
+    for (const { runs } of [ledger, life.pod, life]) runs.push(run)
     this.exited = new Promise((resolve) => {
       this.exit = resolve
     })
+    const after = (delayMs: number, act: () => unknown) =>
+      process.schedule(delayMs, () => run.ending === undefined && act())
     const startMs = setup.startMs - random.below(500)
-    const lifeMs = { crash: startMs, soon: startMs + 2000, late: 45_000 }[behaviour]
-    if (lifeMs !== undefined) process.schedule(lifeMs, () => this.end('exited', 1))
+    const lifeMs = { crash: startMs, soon: startMs + 2000, late: setup.lateMs }[behaviour]
+    if (lifeMs !== undefined) after(lifeMs, () => this.end('exited', 1))
     if (behaviour === 'crash' || behaviour === 'hang') return
-    process.schedule(startMs, () => {
-      if (this.run.ending === undefined) this.run.readyMs = nowMs()
+    after(startMs, () => {
+      if (setup.has('needy') && ledger.lacksDatabase(nowMs())) this.end('starved', 1)
+      else run.readyMs = nowMs()
     })
-    if (behaviour === 'sick' || behaviour === 'oom')
-      process.schedule(setup.strikeMs, () => {
-        if (this.run.ending !== undefined) return
-        if (behaviour === 'oom') killContainer()
-        else this.run.sickMs = nowMs()
-      })
+    if (behaviour === 'oom') after(setup.strikeMs, killContainer)
+    if (behaviour === 'sick') after(setup.strikeMs, () => Object.assign(run, { sickMs: nowMs() }))
     if (setup.probingMs > setup.minReadyMs)
       this.blipMs = nowMs() + startMs + random.below(setup.minReadyMs - 500)
   }
@@ -62,30 +61,25 @@ export class SimulatedProgram implements Program {
   }
 
   ail(durationMs: number): void {
-    this.ledger.disturb('ailment', this.run.pod, durationMs)
+    this.ledger.disturb('ailment', this.run.life.pod, durationMs)
     this.ailsUntilMs = this.ledger.nowMs() + durationMs
   }
 
   passesProbe(): boolean {
-    const nowMs = this.ledger.nowMs()
-    if (nowMs < this.ailsUntilMs || this.ledger.lacksDatabase(nowMs)) return false
-    if (nowMs >= this.blipMs) {
-      this.blipMs = Infinity
-      return false
-    }
-    this.run.hasPassedProbe ||= this.isServing
-    return this.isServing
+    const { ledger, run } = this
+    const nowMs = ledger.nowMs()
+    const isBlip = nowMs >= this.blipMs
+    if (isBlip) this.blipMs = Infinity
+    const isAiling = isBlip || nowMs < this.ailsUntilMs || ledger.lacksDatabase(nowMs)
+    const passes = this.isServing && !isAiling
+    if (passes) run.passedMs ??= nowMs
+    else if (run.readyMs < Infinity) run.failedProbes.push(nowMs)
+    return passes
   }
 
   /** Exits with 0, if it has been ready with good values. */
   finish(): void {
-    if (!this.isServing || !this.ledger.hasWorked(this.run)) return
-    const { ledger, run } = this
-    const nowMs = ledger.nowMs()
-    // Its successor is no fault. But as with any stop, an attempt cannot be withdrawn while offline.
-    const isLost = ledger.wasOffline(run.pod, nowMs, nowMs) && !ledger.isProven(run, nowMs)
-    ledger.disturb(isLost ? 'signal' : 'arrival', run.pod)
-    this.end('finished', 0)
+    if (this.isServing && this.ledger.hasWorked(this.run)) this.end('finished', 0)
   }
 
   /** It stops serving at once. Only the first cause counts. */

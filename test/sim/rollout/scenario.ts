@@ -9,32 +9,36 @@ import { kinds } from './values.js'
 /** The percentage of the seeds that have each. */
 const shares: Record<Feature, number> = {
   ready: 75,
-  'min-ready': 30,
-  slow: 30,
+  'min-ready': 15,
+  brief: 90,
+  slow: 15,
   eager: 40,
   brutal: 20,
   uncached: 15,
-  young: 30,
-  restricted: 30,
+  cold: 8,
+  needy: 40,
+  schema: 25,
+  restricted: 15,
   etcd: 10,
   flaky: 40,
-  creeping: 30,
+  creeping: 10,
   node: 20,
   throwing: 40,
+  orderly: 40,
 }
 
-/** These look like failures, and must not get a good change rejected. */
+/** These look like failures of a good change. */
 const lookAlikes = ['blip', 'finish', 'term', 'replace', 'scale', 'upgrade', 'database', 'ail']
 
 export function drawScenario(seed: number, members?: number): Scenario<Feature> {
   const { below } = seededRandom(seed)
   const pick = <T>(items: readonly T[]): T => items[below(items.length)]
-  const size = () => (below(12) === 0 ? 6 + below(15) : pick([1, 2, 2, 3, 3, 4, 4, 4, 5]))
+  const size = () => (below(16) === 0 ? 6 + below(11) : pick([1, 2, 2, 3, 3, 4, 4, 4, 5]))
   const operands = {
     keys: () => pick(['a', 'a', 'a', 'b', 'x', 'x', 'y', 'ab', 'ax']),
     kind: () => pick(['good', 'good', 'good', ...kinds]),
-    pod: () => pick(['last', 'last', '0', '1', '2']),
-    seconds: () => pick([1, 1, 2, 3, 5, 8, 13, 20, 35, 70]),
+    pod: () => pick(['last', 'last', 'last', 'oldest', 'oldest', '0', '1']),
+    seconds: () => pick([1, 1, 1, 2, 2, 3, 3, 5, 5, 8, 8, 13, 13, 20, 35, below(3) ? 4 : 70]),
     size,
   }
   const pool = Object.entries(steps).flatMap(([name, { weight }]) => Array(weight).fill(name))
@@ -46,10 +50,11 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
   // Most faults are harmless unless a change is under way.
   const incident = () =>
     below(10) === 0
-      ? [...draw('prepare'), ...any(below(2)), ...draw(pick(['upgrade', 'migrate', 'migrate']))]
+      ? [...draw('prepare'), ...any(below(2)), ...(below(2) ? draw('promote') : []), ...draw(pick(['upgrade', 'migrate', 'migrate']))]
       : [...draw('set'), ...any(below(5))]
   const falseAlarm = () => [
     `set ${operands.keys()} good`,
+    ...(below(2) ? ['guard'] : []),
     `sleep ${operands.seconds()}`,
     ...Array.from({ length: 1 + below(4) }, () => draw(pick(lookAlikes))).flat(),
   ]
@@ -59,8 +64,8 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
       : [...any(below(2)), ...incident(), ...(below(3) === 0 ? incident() : [])]
   const chosen = features.filter((feature) => below(100) < shares[feature])
   const scenario = { size: members ?? size(), features: chosen, steps: drawn }
-  // In half of the seeds, the programs are jobs that finish amid the other steps.
-  for (let count = pick([0, 0, 1, 2]); count > 0; count--)
+  // In a third of the seeds, the programs are jobs that finish amid the other steps.
+  for (let count = pick([0, 0, 0, 0, 1, 2]); count > 0; count--)
     drawn.splice(1 + below(drawn.length), 0, ...draw(pick(['finish', 'batches', 'batches'])))
   return scenario
 }
@@ -69,7 +74,7 @@ export function parseScenario(text: string): Scenario<Feature> {
   const patterns = () => ({
     keys: '[abxy]+',
     kind: `(${kinds.join('|')})`,
-    pod: '(last|\\d+)',
+    pod: '(last|oldest|\\d+)',
     seconds: '\\d+',
     size: '[1-9]\\d*',
   })

@@ -1,8 +1,13 @@
+import { defaultBakeMs } from '../../../src/client/rollout/checkup.js'
+import { defaultTimeoutMs } from '../../../src/client/rollout/readiness.js'
+
 export const features = [
   /** `--ready`. Without it, nothing could detect a hang, so such values crash instead. */
   'ready',
   /** `--min-ready 10s` */
   'min-ready',
+  /** `--bake-time 8s` */
+  'brief',
   /** The program needs 12 s to start, or 4 s without `--ready`. Otherwise it needs 1 s. */
   'slow',
   /** The liveness probe acts before `--ready-timeout`. */
@@ -11,8 +16,12 @@ export const features = [
   'brutal',
   /** No `--cache-file`. */
   'uncached',
-  /** The steps begin as soon as the fleet serves, instead of a minute later. */
-  'young',
+  /** The steps begin while the fleet starts for the first time. */
+  'cold',
+  /** A program exits if the database is down when it starts. Otherwise only its probes fail. */
+  'needy',
+  /** `--schema` rejects `invalid` values, and those that a version of the program cannot use. */
+  'schema',
   /** Authentication is on, and the user of `instances --wait` cannot read the secrets. */
   'restricted',
   /** The server has only etcd's API. */
@@ -25,6 +34,8 @@ export const features = [
   'node',
   /** With `node`, a change to `crash` values fails the listener, and not the process. */
   'throwing',
+  /** With `node`, a failing process sets `process.exitCode`, instead of calling `process.exit(-1)`. */
+  'orderly',
 ] as const
 
 export type Feature = (typeof features)[number]
@@ -46,6 +57,10 @@ export class Setup {
     return this.has('min-ready') ? 10_000 : 0
   }
 
+  get bakeMs(): number {
+    return this.has('brief') ? 8000 : defaultBakeMs
+  }
+
   /** The most that `--min-ready` takes for a good program, since a failed probe starts it over. */
   get probingMs(): number {
     return this.minReadyMs * (this.has('flaky') && this.has('ready') ? 2 : 1)
@@ -56,8 +71,17 @@ export class Setup {
     return this.has('creeping') ? 44_000 : this.startMs + this.probingMs + 4000
   }
 
+  /** How long after its start a program exits with `late` values. */
+  get lateMs(): number {
+    return this.has('brief') ? this.turnMs + this.bakeMs + 5000 : 45_000
+  }
+
   get readyTimeoutMs(): number | undefined {
     return this.has('flaky') ? this.startMs + 3000 : undefined
+  }
+
+  get overdueMs(): number {
+    return (!this.has('node') && this.readyTimeoutMs) || defaultTimeoutMs
   }
 
   /** The most that a good restart takes, from SIGTERM until the next instance may follow. */
@@ -68,10 +92,5 @@ export class Setup {
   /** How long the liveness probe tolerates a program that does not serve. */
   get livenessMs(): number {
     return this.has('eager') ? this.startMs + 7000 : 60_000
-  }
-
-  /** Whether `run` can tell that a program does not serve yet. */
-  get seesReadiness(): boolean {
-    return this.has('ready') || !this.has('slow')
   }
 }

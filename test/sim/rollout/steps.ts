@@ -2,7 +2,6 @@
 // Time passes only in the steps that say so, so that changes and faults overlap.
 
 import type { Fleet } from './fleet.js'
-import { provenMs } from './ledger.js'
 import type { Operator } from './operator.js'
 import { behaviourOf, brokenVersion, type Kind } from './values.js'
 
@@ -22,11 +21,7 @@ function step(weight: number, takes: Step['takes'], run: Step['run']): Step {
 }
 
 function signal(name: 'SIGTERM' | 'SIGKILL'): Step {
-  return step(4, ['pod'], ({ fleet }, which) => {
-    const pod = fleet.pod(which)
-    fleet.ledger.disturb(name === 'SIGTERM' && pod.isHealthy ? 'drain' : 'signal', pod.record)
-    pod.signal(name)
-  })
+  return step(4, ['pod'], ({ fleet }, which) => fleet.pod(which).signal(name))
 }
 
 export const steps: Record<string, Step> = {
@@ -36,6 +31,12 @@ export const steps: Record<string, Step> = {
   ),
   /** Deletes `b`. */
   unset: step(1, [], ({ fleet }) => fleet.write({ b: undefined })),
+  /** Writes the stable values, as an undo does. */
+  revert: step(3, [], ({ fleet }) => fleet.restore(fleet.ledger.stable.values)),
+  /** Writes `a` with the value that it has. */
+  rewrite: step(1, [], ({ fleet }) => fleet.restore(fleet.ledger.stored.values, ['a'])),
+  /** Writes the leased key, which expires after that long. */
+  lease: step(2, ['seconds'], ({ fleet }, seconds) => fleet.lease(Number(seconds))),
   /** Writes the value that only the later versions accept. */
   prepare: step(1, [], ({ fleet }) => fleet.write({ n: 'next' })),
   sleep: step(0, ['seconds'], ({ fleet }, seconds) => fleet.clock.advance(Number(seconds) * 1000)),
@@ -44,17 +45,13 @@ export const steps: Record<string, Step> = {
   term: signal('SIGTERM'),
   kill: signal('SIGKILL'),
   /** Kills only the program. */
-  crash: step(3, ['pod'], ({ fleet }, which) => {
-    const pod = fleet.pod(which)
-    fleet.ledger.disturb('crash', pod.record)
-    pod.program?.end('killed', 137)
-  }),
+  crash: step(3, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.end('killed', 137)),
   /** One program completes its job, if it has been ready. */
   finish: step(0, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.finish()),
   /** For that long, beside the next steps, each program completes its job soon after it is ready. */
   batches: step(0, ['seconds'], ({ fleet }, seconds) => {
     const durationMs = Number(seconds) * 1000
-    fleet.ledger.disturb('arrival', undefined, durationMs)
+    fleet.ledger.disturb('jobs', undefined, durationMs)
     for (let delayMs = 0; delayMs <= durationMs; delayMs += 1000)
       fleet.clock.schedule(delayMs, () => {
         for (const { program } of fleet.pods) program?.finish()
@@ -62,17 +59,14 @@ export const steps: Record<string, Step> = {
   }),
   /** One program fails a single probe. */
   blip: step(2, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.blip()),
-  /** For that long, all probes fail. The liveness probe does not need the database. */
-  database: step(4, ['seconds'], ({ fleet }, seconds) => {
-    if (fleet.setup.has('ready'))
-      fleet.ledger.disturb('database', undefined, Number(seconds) * 1000)
-  }),
-  /** One program that is past its first minute fails its probes for that long, or until it is stopped. */
-  ail: step(2, ['pod', 'seconds'], ({ fleet }, which, seconds) => {
-    const { program } = fleet.pod(which)
-    if (program && fleet.ledger.servedMs(program.run) >= provenMs)
-      program.ail(Number(seconds) * 1000)
-  }),
+  /** For that long, all probes fail, and so do `needy` starts. The liveness probe does not need the database. */
+  database: step(5, ['seconds'], ({ fleet }, seconds) =>
+    fleet.ledger.disturb('database', undefined, Number(seconds) * 1000),
+  ),
+  /** One program fails its probes for that long, or until it is stopped. */
+  ail: step(2, ['pod', 'seconds'], ({ fleet }, which, seconds) =>
+    fleet.pod(which).program?.ail(Number(seconds) * 1000),
+  ),
   /** The new pod has no cache. */
   replace: step(4, ['pod'], ({ fleet }, which) => {
     fleet.remove(fleet.pod(which))
@@ -92,7 +86,6 @@ export const steps: Record<string, Step> = {
   /** Tries a version that never starts, in one more pod. */
   botch: step(1, ['seconds'], async ({ fleet }, seconds) => {
     const pod = fleet.add(brokenVersion)
-    fleet.ledger.disturb('crash', pod.record, Number(seconds) * 1000)
     await fleet.clock.advance(Number(seconds) * 1000)
     fleet.remove(pod)
   }),
@@ -101,22 +94,15 @@ export const steps: Record<string, Step> = {
     fleet.ledger.disturb('network', undefined, Number(seconds) * 1000)
     fleet.server.goDown(Number(seconds) * 1000)
   }),
-  cut: step(2, ['pod', 'seconds'], ({ fleet }, which, seconds) => {
-    const pod = fleet.pod(which)
-    fleet.ledger.disturb('network', pod.record, Number(seconds) * 1000)
-    pod.cut(Number(seconds) * 1000)
-  }),
+  cut: step(4, ['pod', 'seconds'], ({ fleet }, which, seconds) =>
+    fleet.pod(which).cut(Number(seconds) * 1000),
+  ),
   compact: step(3, [], ({ fleet }) => fleet.compact()),
 
   /** Starts `instances --wait`, and goes on. */
-  wait: step(4, [], ({ operator }) => void operator.background.push(operator.wait(120_000))),
-  /** Waits, and runs the undo that is printed. */
-  undo: step(2, [], async ({ fleet, operator }) => {
-    await operator.undo(await fleet.clock.complete(operator.wait(60_000), 180_000))
-  }),
-  /** Waits with `--undo-on-reject`. */
-  guard: step(2, [], ({ fleet, operator }) =>
-    fleet.clock.complete(operator.wait(60_000, true), 180_000),
-  ),
-  retry: step(1, [], ({ operator }) => operator.retry()),
+  wait: step(4, [], ({ operator }) => operator.startWait(false)),
+  /** The same with `--undo-on-reject`. */
+  guard: step(3, [], ({ operator }) => operator.startWait(true)),
+  retry: step(2, [], ({ operator }) => operator.retry()),
+  promote: step(1, [], ({ operator }) => operator.promote()),
 }

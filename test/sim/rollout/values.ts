@@ -3,14 +3,14 @@
 export const prefixes = ['app/settings/', 'app/secrets/']
 export const reportPrefix = 'app/instances/'
 
-/** `x` and `y` are secrets. Version 1 of the program crashes if `n` is set, and version 3 unless it is. */
-export const keys = ['a', 'b', 'n', 'x', 'y']
+/** `l` is leased, and `x` and `y` are secrets. Version 1 of the program crashes if `n` is set, and version 3 unless it is. */
+export const keys = ['a', 'b', 'l', 'n', 'x', 'y']
 
 /**
- * `soon` exits 2 s after it is ready, and `late` 45 s after its start. After `--min-ready`, `sick` stops
- * serving but keeps running, and `oom` gets its container killed, `run` included.
+ * `soon` exits 2 s after it is ready, and `late` much later. After `--min-ready`, `sick` stops serving but
+ * keeps running, and `oom` gets its container killed, `run` included. `invalid` fails the schema.
  */
-export const kinds = ['good', 'crash', 'hang', 'soon', 'sick', 'oom', 'late'] as const
+export const kinds = ['good', 'invalid', 'crash', 'hang', 'soon', 'sick', 'oom', 'late'] as const
 export type Kind = (typeof kinds)[number]
 
 /** Each value is a kind and a serial number, such as `hang-3`. */
@@ -23,13 +23,18 @@ export const prefixOf = (key: string) => prefixes[key < 'x' ? 0 : 1]
 export const storedKey = (key: string) => `${prefixOf(key)}${key}`
 export const idOf = (values: Values) => keys.flatMap((key) => values[key] ?? []).join(' ')
 
-export function kindOf(values: Values, key: string, version: number): Kind {
+function kindOf(values: Values, key: string, version: number): Kind {
   if (key === 'n') return version === (values.n === undefined ? 3 : 1) ? 'crash' : 'good'
   return (values[key]?.split('-')[0] ?? 'good') as Kind
 }
 
 export function badKeys(values: Values, version: number): string[] {
   return keys.filter((key) => kindOf(values, key, version) !== 'good')
+}
+
+/** Version 1 does not know `n`, so only its program notices that. */
+export function failsSchema(values: Values, version: number): boolean {
+  return behaviourOf(values, 2) === 'invalid' || (version === 3 && values.n === undefined)
 }
 
 /** The earliest failure wins. */
