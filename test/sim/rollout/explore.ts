@@ -4,12 +4,12 @@ import { seedJitter } from '../run/jitter.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { Fleet } from './fleet.js'
 import { checkGuarantee } from './guarantee.js'
-import { checkVerdicts } from './verdict-rules.js'
 import { Operator } from './operator.js'
 import { drawScenario, parseScenario } from './scenario.js'
 import { Server } from './server.js'
 import { type Feature, Setup } from './setup.js'
 import { steps } from './steps.js'
+import { checkVerdicts } from './verdict-rules.js'
 
 export function runRolloutSeed(seed: number, options: ExploreOptions = {}) {
   const { steps, members } = options

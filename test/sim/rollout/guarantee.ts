@@ -1,6 +1,14 @@
 // The four lines of the guarantee in src/client/rollout/README.md. Its exceptions are part of the rules.
 
-import { describe, type Ledger, type Life, overlaps, type Period, type Run, seconds } from './ledger.js'
+import {
+  describe,
+  type Ledger,
+  type Life,
+  overlaps,
+  type Period,
+  type Run,
+  seconds,
+} from './ledger.js'
 
 /** Without a probe, a program counts as ready after this long. */
 const survivalMs = 3000
@@ -28,7 +36,9 @@ function checkAdmission(ledger: Ledger, run: Run): void {
 }
 
 function trialOf({ trials }: Ledger, { id, life, startMs }: Run) {
-  return trials.findLast(({ change, admitted }) => change.id === id && admitted.get(life) <= startMs)
+  return trials.findLast(
+    ({ change, admitted }) => change.id === id && admitted.get(life) <= startMs,
+  )
 }
 
 /** 2. A change that fails within the bake time harms at most two processes per trial... */
@@ -57,7 +67,10 @@ function checkProof(ledger: Ledger): void {
     if (at === 0 || stable.id === ledger.decisions[at - 1].stable.id) continue
     const isPromoted = ledger.promotions.some((each) => overlaps(each, atMs))
     if (!isPromoted && !ledger.isProven(stable.id, atMs))
-      ledger.violate('line 2, an unproven change becomes stable', `"${stable.id}" at ${seconds(atMs)}`)
+      ledger.violate(
+        'line 2, an unproven change becomes stable',
+        `"${stable.id}" at ${seconds(atMs)}`,
+      )
   }
 }
 
@@ -98,5 +111,8 @@ function restartsOf({ setup }: Ledger, life: Life): (Period & { readonly life: L
 export function checkPassedWait(ledger: Ledger, { fromMs, toMs }: Period, text: string): void {
   const stable = ledger.decisionsIn(fromMs, toMs).map((each) => each.stable.id)
   if (!ledger.storedIn(fromMs, toMs).some(({ id }) => stable.includes(id)))
-    ledger.violate('line 4, a wait passes before the change is stable', `at ${seconds(toMs)}: ${text}`)
+    ledger.violate(
+      'line 4, a wait passes before the change is stable',
+      `at ${seconds(toMs)}: ${text}`,
+    )
 }

@@ -177,7 +177,9 @@ export class Ledger {
   }
 
   lacksDatabase(fromMs: number, toMs = fromMs): boolean {
-    return this.disturbances.some((each) => each.kind === 'database' && overlaps(each, fromMs, toMs))
+    return this.disturbances.some(
+      (each) => each.kind === 'database' && overlaps(each, fromMs, toMs),
+    )
   }
 
   /** Whether it has good values, and has been ready for long enough that `run` must have seen it. */
@@ -202,7 +204,9 @@ export class Ledger {
   wasStableCompacted(fromMs: number, toMs: number): boolean {
     return this.decisionsIn(fromMs, toMs).some(({ stable }) => {
       const next = this.changes.find(({ revision }) => revision > stable.revision)
-      return this.compactions.some(({ atMs, revision }) => atMs <= toMs && revision >= next?.revision)
+      return this.compactions.some(
+        ({ atMs, revision }) => atMs <= toMs && revision >= next?.revision,
+      )
     })
   }
 
@@ -216,7 +220,11 @@ export class Ledger {
   }
 }
 
-function inForce<T extends { readonly atMs: number }>(list: T[], fromMs: number, toMs: number): T[] {
+function inForce<T extends { readonly atMs: number }>(
+  list: T[],
+  fromMs: number,
+  toMs: number,
+): T[] {
   return list.filter(({ atMs }, at) => atMs <= toMs && (list[at + 1]?.atMs ?? Infinity) >= fromMs)
 }
 

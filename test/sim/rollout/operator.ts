@@ -78,7 +78,10 @@ export class Operator {
     const { id } = ledger.stored
     const isHalted = () => ledger.record?.trial?.halt && ledger.record.trial.change.id === id
     for (let retries = 0; retries <= 2; retries++) {
-      await fleet.until(() => this.hasArrived() || isHalted() || ledger.stored.id !== id, this.patienceMs)
+      await fleet.until(
+        () => this.hasArrived() || isHalted() || ledger.stored.id !== id,
+        this.patienceMs,
+      )
       if (this.hasArrived() || ledger.stored.id !== id) return
       if (!isHalted()) break
       await this.retry()

@@ -123,7 +123,8 @@ export class Pod {
       (code) => this.exited(life, code),
       (error) => {
         // Without the store and a cache, `run` has nothing to start with.
-        if (error.code === undefined && !(error instanceof SchemaError)) this.fleet.ledger.violate('run throws', error.stack)
+        if (error.code === undefined && !(error instanceof SchemaError))
+          this.fleet.ledger.violate('run throws', error.stack)
         this.note(messageOf(error))
         this.exited(life, 1)
       },
@@ -149,13 +150,8 @@ export class Pod {
         }),
     }
     const spawn = (environment) => {
-      const program = new SimulatedProgram(
-        environment,
-        life,
-        ledger,
-        process,
-        random,
-        () => this.signal('SIGKILL', 'oom'),
+      const program = new SimulatedProgram(environment, life, ledger, process, random, () =>
+        this.signal('SIGKILL', 'oom'),
       )
       this.note(`starts version ${this.version} with "${program.run.id}"`)
       void program.exited.then((code) => this.note(`its program exits with ${code}`))

@@ -50,7 +50,12 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
   // Most faults are harmless unless a change is under way.
   const incident = () =>
     below(10) === 0
-      ? [...draw('prepare'), ...any(below(2)), ...(below(2) ? draw('promote') : []), ...draw(pick(['upgrade', 'migrate', 'migrate']))]
+      ? [
+          ...draw('prepare'),
+          ...any(below(2)),
+          ...(below(2) ? draw('promote') : []),
+          ...draw(pick(['upgrade', 'migrate', 'migrate'])),
+        ]
       : [...draw('set'), ...any(below(5))]
   const falseAlarm = () => [
     `set ${operands.keys()} good`,

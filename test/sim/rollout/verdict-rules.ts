@@ -10,7 +10,9 @@ export function checkVerdicts(ledger: Ledger): void {
   for (const trial of ledger.trials) {
     const { change, fromMs, halt } = trial
     const detail = `"${change.id}" from ${seconds(fromMs)}`
-    const isStable = ledger.decisionsIn(fromMs, fromMs).every(({ stable }) => stable.id === change.id)
+    const isStable = ledger
+      .decisionsIn(fromMs, fromMs)
+      .every(({ stable }) => stable.id === change.id)
     if (isStable && !ledger.wasStableCompacted(fromMs, fromMs))
       ledger.violate('liveness, a return to the stable values gets a trial', detail)
     if (countTrials(ledger, trial) > maxTrials)
@@ -50,7 +52,9 @@ function endsBadly(ledger: Ledger, { runs, signals, toMs }: Life): boolean {
   if (toMs === Infinity) return false
   if (last === undefined || signals.some(({ signal }) => signal === 'SIGKILL')) return true
   if (last.ending === 'finished') return false
-  const wasHealthy = ledger.hasWorked(last) && !(last.failedProbes.at(-1) > last.endMs - ledger.setup.probingMs - 5500)
+  const wasHealthy =
+    ledger.hasWorked(last) &&
+    !(last.failedProbes.at(-1) > last.endMs - ledger.setup.probingMs - 5500)
   return last.ending !== 'fault' || !wasHealthy
 }
 
