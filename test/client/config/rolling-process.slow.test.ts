@@ -1,15 +1,16 @@
 // `rolling` in real time. rolling-config.slow.test.ts has its rules.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { CrashNote, noteFileBeside } from '../../../src/client/config/crash-note.js'
+import { hasLeftCleanly, parseReport } from '../../../src/client/rollout/state/instance-report.js'
+import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { connect, MetastoreCluster } from '../../../src/index.js'
 import { runLine } from '../../support/run-command.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { ServedClient, ways } from '../client-fixture.js'
+import { recordOf } from '../rollout/report-cases.js'
 import { Pool, quickly, testRollingCases } from './rolling-cases.js'
 
 let served: ServedClient
@@ -35,6 +36,9 @@ test.each([
   [{ rolling: () => true }, /rolling.* a boolean or an object/],
   [{ rolling: { minReadyMs: -1 } }, /minReadyMs.* a non-negative integer/],
   [{ rolling: { minReadyMs: '10s' } }, /minReadyMs.* a non-negative integer/],
+  [{ rolling: { bakeTimeMs: -1 } }, /bakeTimeMs.* a non-negative integer/],
+  [{ rolling: { bakeTimeMs: Number.NaN } }, /bakeTimeMs.* a non-negative integer/],
+  [{ rolling: { bakeTimeMs: '1m' } }, /bakeTimeMs.* a non-negative integer/],
   [{ rolling: { ready: 'curl' } }, /ready.* a function/],
   [{ rolling: { minReady: 10 } }, /minReady/],
   [{ expand: 'false' }, /expand must be a boolean/],
@@ -43,104 +47,123 @@ test.each([
   await expect(opening()).rejects.toThrow(message)
 })
 
-test.concurrent.each(ways)('closing a client (%s) withdraws its attempt', async (way) => {
+test.concurrent.each(ways)('closing a client (%s) in a trial is a clean exit', async (way) => {
   await using cluster = await MetastoreCluster.create(way === 'embedded' ? 3 : 1)
   const leader = await cluster.leader()
   const server = cluster.members.find((member) => member !== leader) ?? leader
   const client = way === 'embedded' ? server.client : connect(server.endpoints)
-  const attempts = async () => {
-    const entries = await leader.client.list('instances/.rollout/')
-    const record = entries.find(({ key }) => key.endsWith('/record'))
-    return record?.value.match(/"id":"ready-/g)?.length ?? 0
+  const report = async () => {
+    const entries = await leader.client.list('instances/')
+    return parseReport(entries.find(({ key }) => !key.includes('.rollout/')).value).report
   }
   await client.put('app/pool', '10')
-  await client.config('app/', Pool, quickly)
+  await client.config('app/', Pool, { ...quickly, rolling: { ready: () => true } })
   await client.put('app/pool', '20')
-  await waitFor('the open attempt', async () => (await attempts()) === 1)
+  await waitFor('the bake time', async () => (await report()).member.bakeLeftMs > 0)
   await (way === 'embedded' ? server : client).close()
-  expect(await attempts()).toBe(0)
+  expect(hasLeftCleanly(await report())).toBe(true)
+  expect((await recordOf(leader.client)).trial).toMatchObject({ stage: { name: 'baking' }, lost: 0 })
 })
 
-describe.concurrent('a process', () => {
-  /** Runs `onZero` once it has a pool of 0, and ends once it has one of 20. */
-  function service(name: string, onZero: string) {
-    const cacheFile = `${folder.path}/${name}.cache`
+/** A Node program that runs `body` once it has its configuration. */
+function program(name: string, body: string) {
+  const client = served.client.namespace(`${name}/`)
+  const optionsFor = (endpoints: unknown = served.server.endpoints) => {
     const script = `
       import { connect } from '${pathToFileURL(`${import.meta.dirname}/../../../dist/client.js`)}'
-      const client = connect('${served.server.endpoints}').namespace('${name}/')
+      const client = connect('${endpoints}').namespace('${name}/')
       const schema = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } }
-      const options = { report: 'instances/', cacheFile: ${JSON.stringify(cacheFile)}, onError() {} }
+      const cacheFile = ${JSON.stringify(`${folder.path}/${name}.cache`)}
+      const options = { report: 'instances/', cacheFile, onError() {} }
       const config = await client.config('app/', schema, { ...options, rolling: { ready: () => true } })
       console.log('started with', config.value.pool)
-      config.on('change', ({ value }) => void setImmediate(async () => {
-        if (value.pool === 0) { ${onZero} }
-        else config.removeAllListeners('change')
-      }))`
+      ${body}`
     const args = ['--input-type=module', '--eval', script]
-    return {
-      cacheFile,
-      put: (pool: number) => served.client.put(`${name}/app/pool`, String(pool)),
-      start: () => StartedProcess.start({ command: process.execPath, args, readyText: 'started' }),
-      wait: () =>
-        runLine(`instances ${name}/instances/ --wait`, {
-          ETCDCTL_ENDPOINTS: String(served.server.endpoints),
-        }),
-    }
+    return { command: process.execPath, args, readyText: 'started' }
   }
+  const start = (endpoints?: string) => StartedProcess.start(optionsFor(endpoints))
+  return {
+    client,
+    start,
+    put: (pool: number) => client.put('app/pool', String(pool)),
+    /** Also checks that the process exits without waiting for a timer, of which the shortest has 5 s. */
+    async run(endpoints?: string) {
+      await using job = await start(endpoints)
+      const startMs = performance.now()
+      const { code } = await job.ended
+      expect(performance.now() - startMs).toBeLessThan(4000)
+      return [code, job.output]
+    },
+    wait: () =>
+      runLine(`instances ${name}/instances/ --wait`, {
+        ETCDCTL_ENDPOINTS: String(served.server.endpoints),
+      }),
+  }
+}
 
+describe.concurrent('a service', () => {
   test.for([
-    ['throws', 'throw new Error("no pool")'],
-    ['exits', 'process.exit(3)'],
-    ['closes-and-throws', 'await client.close(); throw new Error("no pool")'],
-  ])('that %s starts again with the last good object', async ([name, onZero]) => {
-    const { cacheFile, put, start, wait } = service(name, onZero)
+    ['throws', 'throw new Error("no pool")', 1],
+    ['exits-with-minus-1', 'process.exit(-1)', 255],
+    ['exits-with-0', 'process.exit(0)', 0],
+  ] as const)('that %s halts the change the second time', async ([name, crash, code]) => {
+    const check = `() => void setImmediate(() => { if (config.value.pool === 0) ${crash} })`
+    const { client, put, start, wait } = program(name, `config.on('change', ${check}); (${check})()`)
+    /** Spares the test the lease's time to live. */
+    const expire = async () => {
+      for (const { key } of await client.list('instances/'))
+        if (!key.includes('.rollout/')) await client.delete(key)
+    }
     await put(10)
     await using first = await start()
     await put(0)
-    expect((await first.ended).code).toBeGreaterThan(0)
+    expect((await first.ended).code).toBe(code)
+    await expire()
     await using second = await start()
-    expect(second.output).toBe('started with 10\n')
-    const { code, out } = await wait()
-    expect([code, out]).toEqual([1, expect.stringContaining('the process crashed')])
-    expect(existsSync(`${cacheFile}.crash`)).toBe(false)
+    expect((await second.ended).code).toBe(code)
+    await expire()
+    await using third = await start()
+    expect(third.output).toBe('started with 10\n')
+    const { code: waited, out } = await wait()
+    expect([waited, out]).toEqual([1, expect.stringContaining('two instances')])
   })
 
-  test('that runs out of work exits, and leaves no note', async () => {
-    const { cacheFile, put, start } = service('idle', '')
+  test('whose listener fails returns to the stable object', async () => {
+    const listener = `config.on('change', ({ value }) => {
+      console.log('changed to', value.pool)
+      if (value.pool === 0) throw new Error('no pool')
+    })`
+    const { put, start, wait } = program('listener', listener)
     await put(10)
-    await using first = await start()
-    await put(20)
-    expect(await first.ended).toEqual({ code: 0, signal: null })
-    expect(existsSync(`${cacheFile}.crash`)).toBe(false)
+    await using service = await start()
+    const revision = await put(0)
+    const { code, out } = await wait()
+    expect([code, out]).toEqual([1, expect.stringContaining(`metastore undo ${revision}`)])
+    await expect.poll(() => service.output).toBe('started with 10\nchanged to 0\nchanged to 10\n')
   })
 })
 
-describe('a crash note', () => {
-  const state = { revision: 2, marks: [{ keys: 1, modRevision: 2 }] }
-  const candidate = { state, attempts: [], stranded: 'here' }
-  const noteAt = (name: string, prefix = 'app/') =>
-    new CrashNote(noteFileBeside(`${folder.path}/${name}`), [prefix])
-
-  test('goes to one process', async () => {
-    noteAt('shared').leave(candidate)
-    expect(await noteAt('shared').take()).toMatchObject(candidate)
-    expect(await noteAt('shared').take()).toBeUndefined()
+describe.concurrent('a job that runs out of work', () => {
+  test('proves a change, and has it in an outage', async () => {
+    const { client, put, run } = program('job', '')
+    await put(10)
+    expect(await run()).toEqual([0, 'started with 10\n'])
+    const modRevision = await put(20)
+    expect(await run()).toEqual([0, 'started with 20\n'])
+    const { stable, trial } = await recordOf(client)
+    expect([stable.state.marks, trial]).toEqual([[{ keys: 1, modRevision }], undefined])
+    const [port] = await freePorts(1)
+    expect(await run(`127.0.0.1:${port}`)).toEqual([0, 'started with 20\n'])
   })
 
-  test.for([
-    ['a full disk', (name: string) => writeFileSync(`${folder.path}/${name}.crash`, '')],
-    ['other prefixes', (name: string) => noteAt(name, 'other/').leave(candidate)],
-  ] as const)('that is useless after %s does not block the next', async ([name, leave]) => {
-    leave(name)
-    expect(await noteAt(name).take()).toBeUndefined()
-    noteAt(name).leave(candidate)
-    expect(await noteAt(name).take()).toMatchObject(candidate)
-  })
-
-  test('never replaces or deletes another file', async () => {
-    writeFileSync(`${folder.path}/mine.crash`, 'a stack trace')
-    noteAt('mine').leave(candidate)
-    expect(await noteAt('mine').take()).toBeUndefined()
-    expect(readFileSync(`${folder.path}/mine.crash`, 'utf8')).toBe('a stack trace')
+  test('proves nothing with a failing exit code', async () => {
+    const { client, put, run } = program('failing', 'if (!config.value.pool) process.exitCode = 3')
+    const modRevision = await put(10)
+    await run()
+    await put(0)
+    for (const _ of [1, 2]) expect(await run()).toEqual([3, 'started with 0\n'])
+    expect(await run()).toEqual([0, 'started with 10\n'])
+    const { stable, trial } = await recordOf(client)
+    expect([stable.state.marks, trial.stage.name]).toEqual([[{ keys: 1, modRevision }], 'halted'])
   })
 })

@@ -17,6 +17,12 @@ export async function reportOf(client, isReady = (_report) => true) {
   return report
 }
 
+/** The only rollout record under `instances/`, as it is stored. */
+export async function recordOf(client) {
+  const [entry] = await client.list('instances/.rollout/')
+  return entry && JSON.parse(entry.value)
+}
+
 export const runs = (revision) => (report) => report.running?.revision === revision
 export const rejects = (revision) => (report) => report.rejected?.revision === revision
 

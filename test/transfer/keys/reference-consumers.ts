@@ -64,6 +64,7 @@ const runWith =
     if (follows) {
       words.push('--on-change', onChange, '--report', report, '--cache-file', `${path}.cache`)
       words.push('--ready', `test "$(cat '${path}.out')" = "$DB_URL"`)
+      if (onChange === 'rolling') words.push('--bake-time', '100ms')
     }
     const start = 'case $DB_URL in *fatal*) exit 3; esac; printf %s "$DB_URL" >"$0"'
     const program = follows ? `${start}; exec sleep 600` : start
@@ -95,7 +96,7 @@ const Url = v.pipe(
 )
 
 const configWith =
-  (rolling?: { ready: () => boolean }): Consumer =>
+  (rolling?: { ready: () => boolean; bakeTimeMs: number }): Consumer =>
   ({ client, prefixes, report, path }, { expands, follows }) => {
     let [log, url] = ['', (): string | undefined => undefined]
     const onError = (error: unknown) => (log += inspect(error))
@@ -123,5 +124,5 @@ export const consumers = {
   'export env': exportAs('env', (text) => parseEnv(text).DB_URL),
   'export nested-json': exportAs('nested-json', (text) => JSON.parse(text).db.url),
   config: configWith(),
-  'config rolling': configWith({ ready: () => true }),
+  'config rolling': configWith({ ready: () => true, bakeTimeMs: 0 }),
 }

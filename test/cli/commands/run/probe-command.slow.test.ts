@@ -10,7 +10,7 @@ import { runLine } from '../../../support/run-command.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { waitFor } from '../../../support/wait-for.js'
 
-const rolling = '--on-change rolling --report live/'
+const rolling = '--on-change rolling --report live/ --bake-time 100ms'
 
 async function openService() {
   const server = await createMetastore()

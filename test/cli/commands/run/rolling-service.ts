@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { EventEmitter, once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { expect } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
 import { connect } from '../../../../src/client.js'
 import { freePorts } from '../../../../src/embed/testing/free-ports.js'
@@ -15,104 +15,120 @@ if (MODE === 'hang') setInterval(() => {}, 1000)
 else require('node:http').createServer((_, response) => response.end(MODE)).listen(PORT, '127.0.0.1')
 `
 
-/**
- * Deploys good and bad changes to four HTTP programs, with requests throughout.
- * @param mains the `main.js` of other builds, which run the first instances
- */
-export async function expectSafeDeploys(endpoint: string, mains: string[] = []): Promise<void> {
-  await using folder = await temporaryFolder('rolling')
-  await using client = connect(endpoint)
-  const launch = (words, env = {}, main?: string) => {
-    let output = ''
-    const sink = { write: (text) => (output += text), on: () => {} }
-    const fake = Object.assign(new EventEmitter(), {
-      argv: ['node', 'metastore', ...words],
-      env: { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: endpoint, ...env },
-      stdout: sink,
-      stderr: sink,
-    })
-    if (main === undefined)
-      return { fake, ended: runCommand(fake).then((code) => ({ code, output })) }
-    const child = spawn(process.execPath, [main, ...words], { env: fake.env })
-    child.stderr.on('data', sink.write)
+/** Runs a command in this process, or with the `main.js` of another build. */
+function launch(words: string[], variables: object, main?: string) {
+  const env = { PATH: process.env.PATH, ...variables }
+  const sink = { write: (text) => (job.output += text), on: () => {} }
+  const argv = ['node', 'metastore', ...words]
+  const fake = Object.assign(new EventEmitter(), { argv, env, stdout: sink, stderr: sink })
+  const spawned = async (): Promise<number> => {
+    const child = spawn(process.execPath, [main, ...words], { env })
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', sink.write)
     fake.on('SIGTERM', () => child.kill())
-    return { fake, ended: once(child, 'exit').then(([code]) => ({ code, output })) }
+    return (await once(child, 'close'))[0]
   }
-  const deploy = async (mode, code, text) => {
-    await client.put('web/mode', mode)
-    const result = await launch(['instances', 'live/', '--wait']).ended
-    expect(result).toEqual({ code, output: expect.stringContaining(text) })
-    expect(result.output).not.toContain('skipped')
+  const job = {
+    output: '',
+    ended: main === undefined ? runCommand(fake) : spawned(),
+    stop() {
+      fake.emit('SIGTERM')
+      return job.ended
+    },
   }
+  return job
+}
+
+/** Four places for an HTTP program under `run`, which answers with the value of `web/mode`. */
+export async function openWebFleet(endpoint: string) {
+  const folder = await temporaryFolder('rolling')
+  const client = connect(endpoint)
   const ports = await freePorts(4)
-  const ask = (port) =>
+  const runs: ReturnType<typeof launch>[] = []
+  const stop = () => Promise.all(runs.map((each) => each.stop()))
+  onTestFinished(async () => {
+    await stop()
+    await client.close()
+    await folder.remove()
+  })
+  const ask = (port: number) =>
     fetch(`http://127.0.0.1:${port}`)
       .then((response) => response.text())
       .catch(() => undefined)
   const answers = () => Promise.all(ports.map(ask))
-  const allServe = (mode) =>
-    waitFor(mode, async () => (await answers()).every((each) => each === mode))
-
   await client.put('web/mode', 'one')
-  const flags = 'run --prefix web/ --report live/ --on-change rolling --ready-timeout 5s'.split(' ')
-  const rest = [
-    '--ready',
-    'bash -c ": </dev/tcp/127.0.0.1/$PORT"',
-    '--',
-    process.execPath,
-    '-e',
-    program,
-  ]
-  const runs = ports.map((port, at) =>
-    launch(
-      [...flags, '--cache-file', `${folder.path}/${port}`, ...rest],
-      { PORT: `${port}` },
-      mains[at],
-    ),
-  )
-  let [fewest, isDone] = [4, false]
-  let requests: Promise<void> | undefined
-  try {
-    await allServe('one')
-    await deploy('one', 0, 'current')
-    requests = waitFor(
-      'the deploys',
-      async () => {
+  return {
+    client,
+    answers,
+    stop,
+    logs: () => runs.map(({ output }) => output),
+    caches: () => ports.map((port) => readFileSync(`${folder.path}/${port}`, 'utf8')),
+    allServe: (mode: string) =>
+      waitFor(mode, async () => (await answers()).every((each) => each === mode), 60_000),
+    /** Replaces the instance in a place, and resolves once its program answers. */
+    async start(at: number, main?: string): Promise<void> {
+      await runs[at]?.stop()
+      const flags = 'run --prefix web/ --report live/ --on-change rolling --ready-timeout 5s'
+      const words = [...flags.split(' '), '--cache-file', `${folder.path}/${ports[at]}`]
+      if (main === undefined) words.push('--bake-time', '1s')
+      words.push('--ready', 'bash -c ": </dev/tcp/127.0.0.1/$PORT"')
+      words.push('--', process.execPath, '-e', program)
+      runs[at] = launch(words, { ETCDCTL_ENDPOINTS: endpoint, PORT: `${ports[at]}` }, main)
+      await waitFor('the program', async () => (await ask(ports[at])) !== undefined)
+    },
+    async instances(flags: string, main?: string) {
+      const words = `instances live/ ${flags}`.split(' ')
+      const job = launch(words, { ETCDCTL_ENDPOINTS: endpoint }, main)
+      return { code: await job.ended, output: job.output }
+    },
+    /** Resolves with the fewest programs that answered during `work`. */
+    async fewestDuring(work: () => Promise<void>): Promise<number> {
+      let [fewest, isDone] = [ports.length, false]
+      const count = async () => {
         fewest = Math.min(fewest, (await answers()).filter(Boolean).length)
         return isDone
-      },
-      120_000,
-    )
-    await deploy('two', 0, 'current')
-    expect(await answers()).toEqual(['two', 'two', 'two', 'two'])
-    for (const [mode, reason] of [
-      ['crash', 'exited with code 3'],
-      ['hang', 'did not succeed within 5 s'],
-    ]) {
-      await deploy(mode, 1, reason)
-      await allServe('two')
-      for (const port of ports)
-        expect(readFileSync(`${folder.path}/${port}`, 'utf8')).toContain('"two"')
-      // The next change deletes the verdict key, without which a queued 0.8.0 would try this one.
-      await waitFor('every instance to see the rejection', async () =>
-        (await client.list('live/')).every(({ key }) => !key.includes('/queue/')),
-      )
-    }
-    await deploy('two', 0, 'current')
-    await waitFor(
-      'the reports and the record, beside the attempts that stay open for a minute',
-      async () =>
-        (await client.list('live/')).filter(({ key }) => !key.includes('/ready-')).length === 5,
-    )
-  } finally {
-    isDone = true
-    await requests
-    for (const { fake } of runs) fake.emit('SIGTERM')
-    await Promise.all(runs.map(({ ended }) => ended))
+      }
+      const requests = waitFor('the deploys', count, 120_000)
+      await work().finally(() => {
+        isDone = true
+        return requests
+      })
+      return fewest
+    },
   }
-  expect(fewest).toBe(3)
-  const logs = await Promise.all(runs.map(async ({ ended }) => (await ended).output))
-  expect(logs.join()).not.toContain('without --ready')
-  // Four for the good change, and one for each bad one.
-  expect(logs.join().match(/restarting:/g)).toHaveLength(6)
+}
+
+/** Deploys good and bad changes to four HTTP programs, with requests throughout. */
+export async function expectSafeDeploys(endpoint: string): Promise<void> {
+  const fleet = await openWebFleet(endpoint)
+  const deploy = async (mode: string, code: number, text: string) => {
+    await fleet.client.put('web/mode', mode)
+    const result = await fleet.instances('--wait --expect 4')
+    expect(result).toEqual({ code, output: expect.stringContaining(text) })
+    expect(result.output).not.toContain('skipped')
+  }
+  try {
+    await Promise.all([0, 1, 2, 3].map((at) => fleet.start(at)))
+    await deploy('one', 0, 'current')
+    const fewest = await fleet.fewestDuring(async () => {
+      await deploy('two', 0, 'current')
+      expect(await fleet.answers()).toEqual(['two', 'two', 'two', 'two'])
+      for (const [mode, reason] of [
+        ['crash', 'exited with code 3'],
+        ['hang', 'did not succeed within 5 s'],
+      ]) {
+        await deploy(mode, 1, reason)
+        await fleet.allServe('two')
+        for (const text of fleet.caches()) expect(text).toContain('"two"')
+      }
+      await deploy('two', 0, 'current')
+    })
+    expect(fewest).toBe(3)
+    expect(await fleet.client.list('live/.rollout/')).toHaveLength(1)
+  } finally {
+    await fleet.stop()
+  }
+  const log = fleet.logs().join()
+  expect(log).not.toContain('warning')
+  // Four for the good change, one for each bad one, and one to return from the hang.
+  expect(log.match(/restarting:/g)).toHaveLength(7)
 }

@@ -1,8 +1,34 @@
-import { EventEmitter } from 'node:events'
-import { expect, test } from 'vitest'
-import { runCommand } from '../../../../src/cli/command.js'
+// Rollouts of real programs. rolling.slow.test.ts has the rules.
+
+import { expect, onTestFinished, test } from 'vitest'
+import { recordOf } from '../../../client/rollout/report-cases.js'
 import { createMetastore } from '../../../support/embedded-server.js'
+import { runLine } from '../../../support/run-command.js'
+import { StartedProcess } from '../../../support/started-process.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { expectSafeDeploys } from './rolling-service.js'
+
+const main = `${import.meta.dirname}/../../../../dist/main.js`
+const rolling = 'run --prefix web/ --report instances/ --on-change rolling'
+
+async function open() {
+  const server = await createMetastore()
+  const folder = await temporaryFolder('rollout')
+  onTestFinished(async () => {
+    await server.close()
+    await folder.remove()
+  })
+  await server.client.put('web/a', '1')
+  const env = { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: server.endpoints[0] }
+  const optionsOf = (flags: string, script: string) => ({
+    command: process.execPath,
+    args: [main, ...`${rolling} ${flags}`.split(' '), '--', 'sh', '-c', script],
+    env,
+    group: true,
+    readyText: 'has ',
+  })
+  return { server, client: server.client, env, optionsOf, cache: `${folder.path}/cache` }
+}
 
 test('three of four programs answer throughout good and bad deploys', async () => {
   await using server = await createMetastore()
@@ -10,16 +36,38 @@ test('three of four programs answer throughout good and bad deploys', async () =
 })
 
 test('rolling warns without --ready', async () => {
-  await using server = await createMetastore()
-  await server.client.put('web/port', '1')
-  let output = ''
-  const sink = { write: (text) => (output += text), on: () => {} }
-  const flags = '--prefix web/ --report live/ --on-change rolling --min-ready 1s'.split(' ')
-  const fake = Object.assign(new EventEmitter(), {
-    argv: ['node', 'metastore', 'run', ...flags, '--', process.execPath, '-e', ''],
-    env: { ETCDCTL_ENDPOINTS: server.endpoints[0] },
-    stdout: sink,
-    stderr: sink,
-  })
-  expect([await runCommand(fake), output]).toEqual([0, expect.stringContaining('without --ready')])
+  const { env } = await open()
+  const { code, err } = await runLine(`${rolling} --min-ready 1s -- true`, env)
+  expect([code, err]).toEqual([0, expect.stringContaining('without --ready')])
+})
+
+test('a job proves a good change, survives a bad one, and runs in an outage', async () => {
+  const { server, client, optionsOf, cache } = await open()
+  const options = optionsOf(`--ready true --cache-file ${cache}`, 'echo has $A; [ $A != bad ]')
+  const job = async () => {
+    const { code, output } = await StartedProcess.run(options)
+    return [code, ...output.match(/^has .*/gm)]
+  }
+  expect(await job()).toEqual([0, 'has 1'])
+  await client.put('web/a', '2')
+  expect(await job()).toEqual([0, 'has 2'])
+  expect((await recordOf(client)).trial).toBeUndefined()
+  await client.put('web/a', 'bad')
+  expect(await job()).toEqual([0, 'has bad', 'has 2'])
+  expect((await recordOf(client)).trial.stage).toMatchObject({ name: 'halted', cause: 'failed' })
+  expect(await job()).toEqual([0, 'has 2'])
+  await server.close()
+  expect(await job()).toEqual([0, 'has 2'])
+})
+
+test('a start outlasts its wait for an admission, which a killed instance holds up', async () => {
+  const { client, optionsOf } = await open()
+  const service = optionsOf('--ready true', 'echo has $A; exec sleep 600')
+  await using killed = await StartedProcess.start(service)
+  await client.put('web/a', '2')
+  await expect.poll(() => killed.output).toContain('has 2')
+  await killed.kill()
+  await client.put('web/a', '3')
+  const { code, output } = await StartedProcess.run(optionsOf('--ready true', 'echo has $A'))
+  expect([code, output]).toEqual([0, expect.stringMatching(/^has [13]$/m)])
 })

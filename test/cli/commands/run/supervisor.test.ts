@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { Supervisor } from '../../../../src/cli/commands/run/supervisor.js'
 import { readinessOf } from '../../../../src/client/rollout/readiness.js'
-import { Rolling } from '../../../../src/client/rollout/rolling.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 
 /** Starts a program with the value 1, takes the steps, and returns what followed. */
@@ -15,40 +14,25 @@ async function play(onChange, steps: string): Promise<string> {
       return clock.advance(500)
     },
     ready: () => clock.advance(3000),
-    minute: () => clock.advance(60_000),
+    replace: (value) => supervisor.replace(new Map([['A', value]])),
     send: (signal) => supervisor.receive(signal),
   }
-  const turn = { attempt: {}, end: () => events.push('end'), abandon: () => events.push('abandon') }
-  const rollout = {
-    fallbacks: async () => ({ snapshots: [] }),
-    start: async () => ({ defers: false }),
-    watch() {},
-    keepOpen: () => () => {},
-    causeOfLapse: async () => 'change',
-    endRetreat() {},
-    take: ({ wanted }) =>
-      new Promise((resolve) => {
-        actions.admit = () => resolve({ change: wanted(), turn })
-      }),
-    note: (_, { type }) => ['ready', 'settled'].includes(type) || events.push(type),
+  const stable = new Map([['A', '1']])
+  let running = stable
+  const follower = {
+    get mayFinish() {
+      return running.get('A') === '1'
+    },
+    started() {},
+    failed() {
+      note('fails')(running)
+      return running.get('A') === '1' ? undefined : { values: stable }
+    },
+    finished: () => note('finishes')(running),
+    stop: () => events.push('stop'),
   }
-  const rolling =
-    onChange !== 'rolling'
-      ? undefined
-      : new Rolling({
-          isSame: (a, b) => a.get('A') === b.get('A'),
-          clock,
-          identity: {},
-          rollout,
-          report() {},
-          sourceOf: (environment) => Object.assign(environment, { changedAt: 1 }),
-          keep() {},
-          onHealth() {},
-          replace: (next) => supervisor.replace(next),
-          onRejected: note('fails'),
-        })
   const supervisor = new Supervisor({
-    rolling,
+    follower: onChange === 'rolling' ? follower : undefined,
     clock,
     onChange,
     killTimeoutMs: 10_000,
@@ -61,6 +45,7 @@ async function play(onChange, steps: string): Promise<string> {
     onFailed: note('fails'),
     spawn(environment) {
       note('start')(environment)
+      running = environment
       const exited = new Promise((resolve) => {
         actions.exit = (code) => resolve(Number(code))
       })
@@ -69,11 +54,7 @@ async function play(onChange, steps: string): Promise<string> {
     },
   })
   await actions.set('1')
-  await rolling?.start(new Map([['A', '1']]), true, [])
-  void supervisor.run().then(async (code) => {
-    rolling?.end()
-    events.push(`exit ${code}`)
-  })
+  void supervisor.run().then((code) => events.push(`exit ${code}`))
   for (const [name, argument] of steps.split(', ').map((step) => step.split(' '))) {
     await actions[name](argument)
     await clock.advance(0)
@@ -93,38 +74,22 @@ test.each([
   ['restart', 'overdue, ready', 'fails 1, works 1'],
   [{ signal: 'SIGHUP' }, 'ready, set 2, exit 2', 'works 1, fails 2, exit 2'],
   [{ signal: 'SIGHUP' }, 'set 2, ready, ready', 'works 1, works 2'],
-  ['rolling', 'overdue', 'fails 1, exit 1'],
-  ['rolling', 'exit 0', 'works 1, exit 0'],
-  ['rolling', 'ready, exit 2', 'works 1, exit 2'],
-  ['rolling', 'send SIGTERM, exit 143', 'exit 143'],
 ])('readiness with %j: %s', async (onChange, steps, expected) => {
   expect(await play(onChange, steps)).toBe(expected)
 })
 
 test.each([
-  ['admit, ready, minute, exit 2', 'start 2, end, works 2, exit 2'],
-  ['admit, ready, exit 0', 'start 2, end, works 2, exit 0'],
-  ['admit, ready, exit 2, ready', 'start 2, end, works 2, fails 2, failed, start 1, works 1'],
-  [
-    'admit, ready, exit 2, exit 0',
-    'start 2, end, works 2, fails 2, failed, start 1, works 1, exit 0',
-  ],
-  ['admit, exit 2, ready, exit 0', 'start 2, fails 2, failed, start 1, end, works 1, exit 0'],
-  ['admit, ready, send SIGTERM, exit 1', 'start 2, end, works 2, exit 1'],
-  ['admit, exit 0, ready', 'start 2, fails 2, failed, start 1, end, works 1'],
-  ['admit, overdue, ready', 'start 2, fails 2, failed, start 1, end, works 1'],
-  ['admit, exit 2, exit 3', 'start 2, fails 2, failed, start 1, abandon, exit 3'],
-  ['admit, send SIGTERM, exit 143', 'start 2, stopped, abandon, exit 143'],
-  ['admit, set 3, ready, admit', 'start 2, end, works 2, start 3'],
-  [
-    'admit, set 3, exit 2, ready, admit',
-    'start 2, fails 2, failed, start 1, end, works 1, start 3',
-  ],
-  ['set 3, admit', 'start 3'],
-  ['set 1, admit', 'works 1, withdrawn, end'],
-  ['send SIGTERM, admit', 'withdrawn, end'],
-])('a rolling change from 1 to 2: %s', async (steps, expected) => {
-  expect(await play('rolling', `ready, set 2, ${steps}`)).toBe(`works 1, ${expected}`)
+  ['exit 0', 'finishes 1, stop, exit 0'],
+  ['exit 2', 'fails 1, stop, exit 2'],
+  ['set 2, ready', ''],
+  ['send SIGTERM, exit 143', 'stop, exit 143'],
+  ['send SIGHUP, exit 129', 'exit 129'],
+  ['replace 2, exit 2', 'start 2, fails 2, start 1'],
+  ['replace 2, exit 0', 'start 2, fails 2, start 1'],
+  ['replace 2, exit 2, exit 3', 'start 2, fails 2, start 1, fails 1, stop, exit 3'],
+  ['replace 2, send SIGTERM, exit 1', 'start 2, stop, exit 1'],
+])('with a follower whose stable value is 1: %s', async (steps, expected) => {
+  expect(await play('rolling', steps)).toBe(expected)
 })
 
 test.each([
