@@ -31,7 +31,7 @@ spec:
       image: registry.example.com/app:1
       # The cache lets the container restart while the cluster is down.
       command: [/opt/metastore/bin/metastore, run, --prefix=app/, --cache-file=/config/run.cache]
-      # Pods take turns at a change, and keep the last good values if the program fails on it.
+      # One pod tries a change first, and returns to the stable values if the program fails on it.
       args:
         - --on-change=rolling
         - --report=app-instances/
@@ -45,7 +45,7 @@ spec:
         httpGet: { path: /health, port: 8080 }
         periodSeconds: 2
         failureThreshold: 1
-      # Outlasts a start that hangs for --ready-timeout (30 s), and the return to the last good values.
+      # Outlasts a start that hangs for --ready-timeout (30 s), and the return to the stable values.
       livenessProbe:
         httpGet: { path: /health, port: 8080 }
         periodSeconds: 10
