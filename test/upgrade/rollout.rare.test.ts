@@ -46,7 +46,14 @@ test('a bad change is tried once by each release, and both waits fail', async ()
   await fleet.passes()
   const fewest = await fleet.fewestDuring(async () => {
     await fleet.client.put('web/mode', 'crash')
-    await expect.poll(() => fleet.logs().join().match(/returning to/g)).toHaveLength(2)
+    await expect
+      .poll(() =>
+        fleet
+          .logs()
+          .join()
+          .match(/returning to/g),
+      )
+      .toHaveLength(2)
     await fleet.allServe('one')
     for (const main of [fleet.old, undefined]) {
       const result = await fleet.instances('--wait', main)
@@ -54,7 +61,12 @@ test('a bad change is tried once by each release, and both waits fail', async ()
     }
   })
   expect(fewest).toBeGreaterThanOrEqual(2)
-  expect(fleet.logs().join().match(/restarting:/g)).toHaveLength(2)
+  expect(
+    fleet
+      .logs()
+      .join()
+      .match(/restarting:/g),
+  ).toHaveLength(2)
   await fleet.client.put('web/mode', 'two')
   await Promise.all([fleet.passes(fleet.old), fleet.passes()])
 })

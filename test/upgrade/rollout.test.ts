@@ -1,34 +1,61 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { currentFormat } from '../../src/base/formats.js'
-import { CrashNote, noteFileBeside } from '../../src/client/config/crash-note.js'
 import { cacheFileAt, SnapshotCache } from '../../src/client/config/snapshot-cache.js'
+import { parseReport } from '../../src/client/rollout/state/instance-report.js'
 import { parseRecord } from '../../src/client/rollout/state/rollout-record.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { unpackFixture } from './fixture.js'
-import { cached, record, recordOnTrial } from './rollout-contents.js'
+import { record, report, state } from './rollout-contents.js'
 
-test('the rollout record and the cache fallback of 0.9.0 open whole', async () => {
-  await using folder = await temporaryFolder('fixture')
-  unpackFixture('rollout', 'client', folder.path)
-  const text = readFileSync(join(folder.path, 'record'), 'utf8')
-  expect(parseRecord(text, 7)).toEqual({ record })
-  expect(parseRecord(text, 6)).toEqual({ problem: 'a rollout record from another cluster' })
-  const file = cacheFileAt(join(folder.path, 'cache'))
-  const cache = new SnapshotCache(file, [Buffer.from('web/')], expect.unreachable)
-  expect(await cache.read()).toEqual(cached)
+async function pathIn(fixture: string, file: string): Promise<string> {
+  const folder = await temporaryFolder('fixture')
+  onTestFinished(() => folder.remove())
+  unpackFixture(fixture, 'client', folder.path)
+  return join(folder.path, file)
+}
+
+const read = async (fixture: string, file: string) =>
+  readFileSync(await pathIn(fixture, file), 'utf8')
+
+const halted = (id: number, reason: string) => ({
+  id,
+  version: { id, state: state(id) },
+  stage: { name: 'halted', cause: 'inconclusive', failure: { reason } },
+  lost: 0,
+  repeats: 0,
 })
 
-test('the crash note and the ready attempts of 0.10.0 open whole', async () => {
-  await using folder = await temporaryFolder('fixture')
-  unpackFixture('crash-note', 'client', folder.path)
-  const text = readFileSync(join(folder.path, 'record'), 'utf8')
-  expect(parseRecord(text, 7)).toEqual({ record: recordOnTrial })
-  const note = new CrashNote(noteFileBeside(join(folder.path, 'cache')), ['web/'])
-  expect(await note.take()).toEqual(recordOnTrial.candidate)
+test.each([
+  ['rollout', 'record', halted(5, 'the program exited')],
+  ['crash-note', 'record', halted(5, 'the program exited')],
+  ['rollout-0.10.0', 'worked', undefined],
+  ['rollout-0.10.0', 'good', undefined],
+  ['rollout-0.10.0', 'verdict', halted(16, 'the program exited with code 3 before it was ready')],
+])('the record in format 1 of %s/%s is converted', async (fixture, file, trial) => {
+  const text = await read(fixture, file)
+  const stable = { id: 2, state: state(2) }
+  expect(parseRecord(text, 20)).toEqual({
+    record: { prefixes: ['web/'], stable, trial, invited: [], wave: [] },
+  })
+  expect(parseRecord(text, 2)).toEqual({ problem: 'a rollout record from another cluster' })
 })
 
-test('a new version of the rollout record is also one of the crash note', () => {
-  expect(currentFormat('crashNote')).toBe(currentFormat('rolloutRecord'))
+test.each(['rollout', 'rollout-0.10.0'])(
+  'the cache of %s gives its proven values',
+  async (name) => {
+    const file = cacheFileAt(await pathIn(name, 'cache'))
+    const cache = new SnapshotCache(file, [Buffer.from('web/')], expect.unreachable)
+    expect(await cache.read()).toMatchObject({
+      revision: 2,
+      layers: [[{ key: Buffer.from('web/a'), value: Buffer.from('old'), modRevision: 2 }]],
+    })
+  },
+)
+
+test('the record and the report in the current format open whole', async () => {
+  const fixture = `rollout-${currentFormat('rolloutRecord')}`
+  expect(parseRecord(await read(fixture, 'record'), 8)).toEqual({ record })
+  expect(parseReport(await read(fixture, 'report'))).toEqual({ report })
 })

@@ -24,7 +24,7 @@ export interface CoordinatorOptions {
   readonly prefixes: readonly string[]
   /** Returns undefined while this instance rejects the stored keys, or has not read them. */
   stored(): PrefixSnapshot | undefined
-  /** The keys that this instance's program has. */
+  /** The keys that this instance's program has, or before its start the cached ones. */
   running(): PrefixSnapshot | undefined
 }
 

@@ -81,7 +81,7 @@ export class Follower<Values> {
       name: reporter.name,
       atHand: () => [this.#live?.snapshot, this.#run?.choice.snapshot, this.#live?.kept],
       valuesOf: (snapshot) => this.#valuesOf(snapshot),
-      running: () => this.#run?.choice.snapshot,
+      running: () => (this.#run?.choice ?? this.#cached)?.snapshot,
       onKnowledge: (knowledge) => this.#learn(knowledge),
       onDenied: () => this.#losePatience(),
     })
@@ -268,7 +268,8 @@ export class Follower<Values> {
       const hasFailed = trial && (!isRunning(trial) || this.#failure?.trial === trial.id)
       if (hasFailed) this.#recoveredIn = trial.id
       if (this.#isStable(run)) this.#usualMs = checkup.startMs
-      this.#checkFleets()
+      // In an outage, the request would keep a finished job alive.
+      if (this.#view !== undefined) this.#checkFleets()
     }
     run.wasServing = serves
     run.wasDown = problem !== undefined

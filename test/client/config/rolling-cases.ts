@@ -3,7 +3,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { waitFor } from '../../support/wait-for.js'
 
 export const Pool = v.object({ pool: v.number() })
-export const quickly = { report: 'instances/', rolling: { ready: () => true, bakeTimeMs: 0 }, onError: () => {} }
+export const quickly = {
+  report: 'instances/',
+  rolling: { ready: () => true, bakeTimeMs: 0 },
+  onError: () => {},
+}
 
 /** The behavior of `rolling` that depends on the server. */
 export function testRollingCases(clientOf) {

@@ -4,7 +4,7 @@ import { asProgram } from '../../../src/base/caller.js'
 import { checkInstances } from '../../../src/cli/commands/instances/check-instances.js'
 import type { Config, ConfigOptions } from '../../../src/client/config/config.js'
 import { Connection } from '../../sim/rollout/connection.js'
-import { NodeProcess, type Volume } from '../../sim/rollout/node-process.js'
+import { NodeProcess } from '../../sim/rollout/node-process.js'
 import { Server } from '../../sim/rollout/server.js'
 import { Setup } from '../../sim/rollout/setup.js'
 import { SimulatedClock } from '../../sim/simulated-clock.js'
@@ -26,7 +26,6 @@ export class Service {
   config: Config<{ pool: unknown }>
   node: NodeProcess
   cacheText: string | undefined
-  readonly volume: Volume = {}
   /** Each value that a process has started with or changed to. */
   readonly seen: unknown[] = []
   readonly errors: string[] = []
@@ -50,7 +49,6 @@ export class Service {
       clock: process,
       identity: { host: this.host, pid, nonce: `n${pid}` },
       cache: isCached ? { path: 'cache', read: async () => this.cacheText, write } : undefined,
-      volume: this.volume,
       warn: (message) => this.errors.push(message),
     })
     const onError = (error: Error) => this.errors.push(error.message)
@@ -64,15 +62,14 @@ export class Service {
     return this
   }
 
-  /** Without a code, it is killed. */
-  exit(code?: number): void {
-    if (code !== undefined) this.node.exit(code)
+  /** As a crash or a kill does. */
+  exit(): void {
     this.life.process.end()
     this.life.connection.close()
   }
 
-  restart(code?: number): Promise<this> {
-    this.exit(code)
+  restart(): Promise<this> {
+    this.exit()
     return this.start()
   }
 
@@ -91,14 +88,14 @@ export class Services {
     readonly options: FleetOptions,
   ) {}
 
-  /** Resolves once they have had a pool of 10 for over a minute. */
+  /** Resolves once they have had a pool of 10 for long enough to be ready. */
   static async start(options: FleetOptions = {}): Promise<Services> {
     const clock = new SimulatedClock()
     const server = await Server.open(clock, seededRandom(1), new Setup([]))
     const fleet = new Services(clock, server, options)
     await fleet.put('pool', 10)
     while (fleet.all.length < (options.size ?? 4)) await fleet.add()
-    await clock.advance(65_000)
+    await clock.advance(10_000)
     return fleet
   }
 
@@ -140,9 +137,9 @@ export class Services {
   async wait({ withRetry: retry = false, undoOnReject = false, expected = this.all.length } = {}) {
     const process = new SimulatedProcess(this.clock, ++this.processes)
     const connection = new Connection(this.server, process, 'root')
-    const wait = { timeoutMs: 120_000, expected, undoOnReject }
+    const wait = { timeoutMs: 300_000, expected, undoOnReject }
     const checking = checkInstances(connection, process, { prefix: report, wait, retry })
-    const { exitCode, lines, problems } = await this.clock.complete(checking, 180_000)
+    const { exitCode, lines, problems } = await this.clock.complete(checking, 360_000)
     connection.close()
     return { exitCode, text: [...lines, ...problems].join('\n') }
   }

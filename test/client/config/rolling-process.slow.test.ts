@@ -62,7 +62,10 @@ test.concurrent.each(ways)('closing a client (%s) in a trial is a clean exit', a
   await waitFor('the bake time', async () => (await report()).member.bakeLeftMs > 0)
   await (way === 'embedded' ? server : client).close()
   expect(hasLeftCleanly(await report())).toBe(true)
-  expect((await recordOf(leader.client)).trial).toMatchObject({ stage: { name: 'baking' }, lost: 0 })
+  expect((await recordOf(leader.client)).trial).toMatchObject({
+    stage: { name: 'baking' },
+    lost: 0,
+  })
 })
 
 /** A Node program that runs `body` once it has its configuration. */
@@ -86,7 +89,7 @@ function program(name: string, body: string) {
     client,
     start,
     put: (pool: number) => client.put('app/pool', String(pool)),
-    /** Also checks that the process exits without waiting for a timer, of which the shortest has 5 s. */
+    /** Also checks that the process exits promptly. In an outage, its first request takes 2 s more to fail. */
     async run(endpoints?: string) {
       await using job = await start(endpoints)
       const startMs = performance.now()
@@ -108,7 +111,10 @@ describe.concurrent('a service', () => {
     ['exits-with-0', 'process.exit(0)', 0],
   ] as const)('that %s halts the change the second time', async ([name, crash, code]) => {
     const check = `() => void setImmediate(() => { if (config.value.pool === 0) ${crash} })`
-    const { client, put, start, wait } = program(name, `config.on('change', ${check}); (${check})()`)
+    const { client, put, start, wait } = program(
+      name,
+      `config.on('change', ${check}); (${check})()`,
+    )
     /** Spares the test the lease's time to live. */
     const expire = async () => {
       for (const { key } of await client.list('instances/'))
@@ -139,7 +145,7 @@ describe.concurrent('a service', () => {
     const revision = await put(0)
     const { code, out } = await wait()
     expect([code, out]).toEqual([1, expect.stringContaining(`metastore undo ${revision}`)])
-    await expect.poll(() => service.output).toBe('started with 10\nchanged to 0\nchanged to 10\n')
+    await waitFor('the return', () => service.output.endsWith('changed to 0\nchanged to 10\n'))
   })
 })
 

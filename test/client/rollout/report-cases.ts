@@ -10,7 +10,8 @@ export const Shop = v.object({ zip: v.string(), color: v.optional(v.string()) })
 export async function reportOf(client, isReady = (_report) => true) {
   let report: unknown
   await waitFor('the report', async () => {
-    const entries = await client.list('instances/')
+    const all = await client.list('instances/')
+    const entries = all.filter(({ key }) => !key.includes('.rollout/'))
     report = entries.length === 1 ? parseReport(entries[0].value).report : undefined
     return report !== undefined && Boolean(isReady(report))
   })

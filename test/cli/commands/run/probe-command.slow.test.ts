@@ -12,6 +12,8 @@ import { waitFor } from '../../../support/wait-for.js'
 
 const rolling = '--on-change rolling --report live/ --bake-time 100ms'
 
+const trialOf = async (client) => JSON.parse((await client.list('live/.rollout/'))[0].value).trial
+
 async function openService() {
   const server = await createMetastore()
   const folder = await temporaryFolder('probe')
@@ -89,16 +91,16 @@ test.each(['no-such-probe', '/dev/null'])(
       const job = run(rolling, probe)
       expect(await job.ended, `attempt ${attempt}`).toBe(143)
       expect(job.log).toContain('correct the command line')
-      expect(job.log).not.toMatch(/reject|last good/)
+      expect(job.log).not.toMatch(/has failed|returning/)
     }
     const corrected = run(rolling, 'test "$A" = 1')
     expect((await instances()).code).toBe(0)
-    expect(corrected.log).toBe('')
+    expect(corrected.log).toMatch(/^metastore: trying revision \d+\n$/)
   },
 )
 
-test('stops while the probe is missing do not add up to a rejection', async () => {
-  const { client, run, instances, prove } = await openService()
+test('stops while the probe is missing do not halt the trial', async () => {
+  const { client, run, prove } = await openService()
   await prove()
   await client.put('web/a', '1')
   for (const _ of [1, 2]) {
@@ -106,7 +108,7 @@ test('stops while the probe is missing do not add up to a rejection', async () =
     await job.says('not ready yet')
     expect(await job.stop()).toBe(143)
   }
-  expect((await instances('--json')).out).not.toContain('rejections')
+  expect((await trialOf(client)).lost).toBe(0)
 })
 
 test('without rolling, the program keeps running, and its later exit rejects nothing', async () => {
@@ -145,8 +147,8 @@ test('a probe that has passed and then vanishes does not stop the instance', asy
   await instances()
   await rm(`${folder}/probe`)
   await client.put('web/a', '1')
-  await job.says('running')
-  expect(job.log).not.toMatch(/reject|command line/)
+  await expect.poll(async () => (await trialOf(client))?.stage.name).toBe('paused')
+  expect(job.log).not.toContain('command line')
 })
 
 test('a setting that breaks the probe of a running instance is rejected', async () => {
@@ -166,8 +168,8 @@ test.each([rolling, '--report live/'])(
     const revision = await client.put('web/check', 'no-such-probe')
     await churn()
     const job = run(`${flags} --cache-file ${folder}/cache`, '$CHECK')
-    expect((await instances()).out).toContain(`(since revision ${revision})\n`)
-    expect(job.log).toContain(`rejecting revision ${revision}: `)
+    expect((await instances()).out).toContain(`To undo: metastore undo ${revision}\n`)
+    expect(job.log).toMatch(new RegExp(`revision ${revision}( has failed)?: --ready`))
     expect(job.log).not.toContain('command line')
   },
 )
@@ -184,17 +186,9 @@ test('every message names a deletion by its own revision', async () => {
   const bad = (await client.range('web/')).revision
   await churn()
   const job = run(rolling, 'true', '[ -n "$A" ] || exit 3')
-  const { out } = await instances()
-  const readAt = /rejected .* at revision (\d+): /.exec(out)[1]
-  const note = `the rejection at revision ${readAt} is of the change at revision ${bad}\n`
-  expect(out).toContain(`(since revision ${bad})\n`)
-  await job.says('returning')
-  expect(job.log).toContain(`rejecting revision ${bad}: `)
-  expect(job.log).toContain(`environment, of revision ${good}\n`)
+  expect((await instances()).out).toContain(`To undo: metastore undo ${bad}\n`)
+  expect(job.log).toContain(`revision ${bad} has failed: `)
+  expect(job.log).toContain(`returning to the stable values, of revision ${good}\n`)
   await job.stop()
-  const { entries } = await client.range('live/')
-  for (const { key } of entries) if (!key.includes('.rollout/')) await client.delete(key)
-  expect((await instances()).err).toContain(note)
-  await run(rolling, 'true').says(`starting with revision ${good}: `)
-  expect((await instances('--retry')).err).toContain(note)
+  await run(rolling, 'true').says(`starting with the stable values, of revision ${good}\n`)
 })

@@ -9,6 +9,7 @@ import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { expectSafeDeploys } from './rolling-service.js'
 
 const main = `${import.meta.dirname}/../../../../dist/main.js`
+const secret = 'a-long-secret'
 const rolling = 'run --prefix web/ --report instances/ --on-change rolling'
 
 async function open() {
@@ -70,4 +71,20 @@ test('a start outlasts its wait for an admission, which a killed instance holds 
   await client.put('web/a', '3')
   const { code, output } = await StartedProcess.run(optionsOf('--ready true', 'echo has $A'))
   expect([code, output]).toEqual([0, expect.stringMatching(/^has [13]$/m)])
+})
+
+test.each([
+  ['no access', [], 'has 2'],
+  ['read access', ['--read', 'instances/'], 'has 1'],
+])('a user with %s to the reports is warned, and its program runs', async (_, grant, values) => {
+  const { client, env, optionsOf } = await open()
+  await runLine(`${rolling} -- true`, env)
+  await client.put('web/a', '2')
+  await runLine(['user', 'add', 'web', '--read', 'web/', ...grant, '--password-stdin'], env, secret)
+  await runLine('auth enable --password-stdin', env, secret)
+  const options = optionsOf(`--ready true --user web:${secret}`, 'echo has $A; exec sleep 600')
+  await using service = await StartedProcess.start(options)
+  await expect.poll(() => service.output).toMatch(/cannot write the report.*permission denied/)
+  expect(service.output).toContain(values)
+  expect((await service.stop()).code).toBe(143)
 })

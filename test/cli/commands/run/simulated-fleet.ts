@@ -2,14 +2,12 @@
 
 import { createHash } from 'node:crypto'
 import { asProgram } from '../../../../src/base/caller.js'
-import { prefixRange } from '../../../../src/base/encoding/bytes.js'
-import { stateOf } from '../../../../src/client/rollout/state/instance-report.js'
 import { rolloutFolder } from '../../../../src/client/rollout/state/rollout-keys.js'
-import { retried } from '../../../../src/client/rollout/state/rollout-machine.js'
-import { encodeRecord } from '../../../../src/client/rollout/state/rollout-record.js'
 import { withFleet } from '../../../sim/rollout/explore.js'
 import type { Fleet } from '../../../sim/rollout/fleet.js'
+import { Operator } from '../../../sim/rollout/operator.js'
 import type { Feature } from '../../../sim/rollout/setup.js'
+import { steps } from '../../../sim/rollout/steps.js'
 import { prefixes, reportPrefix } from '../../../sim/rollout/values.js'
 
 const digest = createHash('sha256').update(JSON.stringify(prefixes)).digest('hex')
@@ -30,7 +28,11 @@ function toolsOf(fleet: Fleet, log: string[]) {
     put,
     text,
     record,
-    verdict: async () => (await record()).candidate.verdict?.kind,
+    /** The cause if the trial is halted, and otherwise its stage. */
+    async stage() {
+      const stage = (await record()).trial?.stage
+      return stage?.cause ?? stage?.name
+    },
     /** The value of `a` with which each pod serves. */
     serving: () => pods.map((pod) => (pod.isServing ? pod.program.run.values.a : 'down')),
     starts: (value: string) => ledger.runs.filter(({ values }) => values.a === value).length,
@@ -44,15 +46,10 @@ function toolsOf(fleet: Fleet, log: string[]) {
       }
       return fewest
     },
-    async retry() {
-      const { header } = await call('range', { key: Buffer.from('other') })
-      await put(`${folder}record`, encodeRecord(retried(await record(), header.revision)))
-    },
-    /** What 0.8.0 calls the stored change. */
-    async changeId() {
-      const layers = []
-      for (const prefix of prefixes) layers.push((await call('range', prefixRange(prefix))).kvs)
-      return JSON.stringify(stateOf({ revision: 0, layers }).marks)
+    /** Takes steps of the explorer. */
+    async perform(list: string) {
+      for (const [name, ...operands] of list.split(', ').map((step) => step.split(' ')))
+        await steps[name].run({ fleet, operator: new Operator(fleet) }, ...operands)
     },
   }
 }

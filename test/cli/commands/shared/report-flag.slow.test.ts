@@ -2,6 +2,10 @@ import { EventEmitter } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
+import {
+  hasLeftCleanly,
+  parseReport,
+} from '../../../../src/client/rollout/state/instance-report.js'
 import { rejects, reportOf, runs } from '../../../client/rollout/report-cases.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
@@ -52,6 +56,27 @@ test('run reports a restart and a rejection, and deletes its report when it stop
   await reportOf(client, ({ running, rejected }) => running?.revision > bad && !rejected)
   await stop()
   expect(await client.list('instances/')).toEqual([])
+})
+
+test.each([
+  ['run --prefix web/ --report instances/ --ready true -- sleep 600', true],
+  ['run --prefix web/ --report instances/ --ready true --on-change rolling -- sleep 600', true],
+  ['export web/ --format env --watch --report instances/ --output FILE', true],
+  ['run --prefix web/ --report instances/ --ready true -- sh FILE', false],
+])('%s announces a clean exit: %s', async (line, isClean) => {
+  const { client, launch, file } = await start()
+  if (!isClean) writeFileSync(file, `until [ -e ${file}.exit ]; do sleep 0.05; done; exit 3`)
+  const { stop, ended } = launch(line.replace('FILE', file))
+  await reportOf(client, isRunning)
+  const [{ key }] = (await client.list('instances/')).filter(({ key }) => !key.includes('.rollout'))
+  writeFileSync(`${file}.exit`, '')
+  await (isClean ? stop() : ended)
+  const { revision } = await client.range('instances/')
+  const last = await client.get(key, { revision: revision - 1 })
+  expect([await client.get(key), hasLeftCleanly(parseReport(last).report)]).toEqual([
+    undefined,
+    isClean,
+  ])
 })
 
 test('run is behind during a restart, even if the change is undone', async () => {
