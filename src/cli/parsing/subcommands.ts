@@ -199,24 +199,31 @@ const instances = {
   name: 'instances',
   summary: 'Show which instances of a service run with the current settings',
   details:
-    'Lists the instances that report under a prefix as current, behind or rejecting, and prints ' +
-    'the command that undoes a rejected change. Only --retry and --undo-on-reject write.',
+    'Lists the instances that report under a prefix as current, behind or rejecting, shows the stable ' +
+    'revision and the trial of each rolling fleet, and prints the command that undoes a rejected ' +
+    'change. Only --retry, --promote and --undo-on-reject write.',
   operands: [['<prefix>', 'Prefix that the instances report under', 'not-empty']],
   flags: [
     flag(
       '--wait',
-      'Wait until there are instances and all are current; exit with code 1 as soon as one rejects',
+      'Wait until the change is stable and all instances are current; exit with code 1 as soon as one ' +
+        'rejects it or its trial halts',
     ),
     flag('--expect <count>', 'With --wait, require at least this many instances (default: 1)'),
-    flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 1m)'),
+    flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 5m)'),
     flag(
       '--undo-on-reject',
       'With --wait, undo a rejected change if it is certainly the cause, and still exit with code 1',
     ),
     flag(
       '--retry',
-      'First let a blocked rollout try again; needs write access to .rollout/ under the report prefix',
+      'First begin a halted or paused trial again; needs write access to .rollout/ under the report prefix',
     ),
+    flag(
+      '--promote',
+      'First make the stored values stable without a trial; needs the same access as --retry',
+    ),
+    flag('--check', 'Exit with code 1 while a trial is halted'),
     resultJsonFlag,
     ...clientFlags,
   ],

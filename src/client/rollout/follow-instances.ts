@@ -27,8 +27,8 @@ export interface FollowOptions {
   /** The prefix of the reports. */
   readonly prefix: string
   readonly signal: CancelSignal
-  /** Returns whether to stop. */
-  onSurvey(survey: InstanceSurvey): boolean
+  /** Returns whether to stop. It is never called concurrently, and may fail as a read does. */
+  onSurvey(survey: InstanceSurvey): boolean | Promise<boolean>
   /** If present, outages are waited out. */
   readonly onOutage?: ((error: unknown) => void) | undefined
 }
@@ -44,8 +44,8 @@ export function followInstances(options: FollowOptions): Promise<void> {
   const { clock, signal, onSurvey, onOutage } = options
   let scopes: Scopes = new Map()
   return withLinkedSource(signal, (closed) => {
-    const deliver = (survey: InstanceSurvey): void => {
-      if (onSurvey(survey)) closed.abort(undefined)
+    const deliver = async (survey: InstanceSurvey): Promise<void> => {
+      if (await onSurvey(survey)) closed.abort(undefined)
     }
     const runSession = async (session: CancelSource): Promise<unknown> => {
       for (;;) {
@@ -78,7 +78,7 @@ async function followScopes(
   scopes: Scopes,
   source: CancelSource,
   { store, clock, prefix }: FollowOptions,
-  deliver: (survey: InstanceSurvey) => void,
+  deliver: (survey: InstanceSurvey) => Promise<void>,
 ): Promise<{ readonly scopes: Scopes } | { readonly error: unknown }> {
   checkScopeCount(scopes)
   const all = [...scopes].map(([id, scope]) => ({ id, range: rangeOfScope(scope) }))
@@ -101,7 +101,7 @@ async function followScopes(
       const reports = readReports(entries)
       if ([...reports.scopes.keys()].every((id) => scopes.has(id))) {
         const settings = new Map(readable.map(({ id }, index) => [id, layers[index] ?? []]))
-        deliver(surveyor.survey(revision, reports, settings))
+        await deliver(surveyor.survey(revision, reports, settings))
       } else {
         needed = reports.scopes
         source.abort(undefined)

@@ -4,50 +4,32 @@
 import { hasCode } from '../../../base/errors/errors.js'
 import { findChangeRevision, lastPutOf } from '../../../client/config/change-revision.js'
 import { type InstancesStore, rangeOfScope } from '../../../client/rollout/follow-instances.js'
-import type { SettingsState } from '../../../client/rollout/state/instance-report.js'
 import type { Rejected } from '../../../client/rollout/state/rejections.js'
-import type { RolloutRecord } from '../../../client/rollout/state/rollout-record.js'
-import { type Followed, scopesOf } from '../../../client/rollout/state/survey.js'
+import { scopesOf } from '../../../client/rollout/state/survey.js'
 
-/** Names the change behind each rejection, and each lifted one, if its revision is another. */
+/** Names the change behind each rejection, if its revision is another. */
 export async function changeNotesOf(
   store: InstancesStore,
   rejections: readonly Rejected[],
-  lifted: readonly RolloutRecord[],
 ): Promise<string[]> {
   const notes = new Set<string>()
-  const note = ({ revision }: SettingsState, changedAt: number): void => {
-    if (changedAt === revision) return
-    notes.add(`the rejection at revision ${revision} is of the change at revision ${changedAt}`)
-  }
-  for (const record of lifted) {
-    const state = record.trial?.version.state
-    if (state) note(state, await dateChange(store, record, state, record.stable.state))
-  }
   // The reason of a rejection with a cause names it already.
   for (const rejected of rejections.filter(({ rejection }) => rejection.cause === undefined)) {
-    const { rejection, record, instances } = rejected
-    const good = record?.stable.state ?? instances[0]?.report.running
-    note(rejection, await dateChange(store, rejected, rejection, good))
+    const { revision } = rejected.rejection
+    const changedAt = await dateChange(store, rejected)
+    if (changedAt === revision) continue
+    notes.add(`the rejection at revision ${revision} is of the change at revision ${changedAt}`)
   }
   return [...notes]
 }
 
-/**
- * Returns the revision of the change that led to a state of a report or a record.
- * @param good an earlier state, which may reveal a deletion that the history does not
- */
-async function dateChange(
-  store: InstancesStore,
-  followed: Followed,
-  state: SettingsState,
-  good: SettingsState | undefined,
-): Promise<number> {
-  const ranges = scopesOf(followed).map(rangeOfScope)
+async function dateChange(store: InstancesStore, rejected: Rejected): Promise<number> {
+  const { rejection: state, record, instances } = rejected
+  const ranges = scopesOf(rejected).map(rangeOfScope)
   const found = await findChangeRevision(state, {
     ranges,
     isThorough: true,
-    earlier: good,
+    earlier: record?.stable.state ?? instances[0]?.report.running,
     read: (request) =>
       store.range(request).catch((error: unknown) => {
         if (!hasCode(error, 'permission-denied')) throw error

@@ -38,9 +38,8 @@ export interface UndoOptions {
 const uncertainAdvice = {
   advice: 'It is uncertain which change is at fault. Undo the bad one among these candidates:',
 }
-const provenAdvice = {
-  advice:
-    "An instance has run well with these settings, so no change is at fault; check the program's log.",
+const stableAdvice = {
+  advice: "These are the stable values, so there is no change to undo; check the program's log.",
 }
 const hiddenAdvice = {
   advice:
@@ -98,7 +97,7 @@ async function undoOf(
     case 'unknown':
       return noHistory
     case 'none':
-      return provenAdvice
+      return stableAdvice
     case 'leased':
       return leasedAdvice
     case 'record':

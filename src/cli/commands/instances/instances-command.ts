@@ -10,7 +10,7 @@ import { ClientFlags, withStore } from '../shared/client-flags.js'
 import { checkInstances, type Wait } from './check-instances.js'
 import { WaitProgress } from './wait-progress.js'
 
-const defaultTimeoutMs = 60_000
+const defaultTimeoutMs = 300_000
 
 /** Runs `metastore instances`. */
 export function runInstances(
@@ -20,10 +20,14 @@ export function runInstances(
   const { flags, operands } = command
   const progress = new WaitProgress(process, systemClock)
   const wait = waitOf(flags)
+  if (flags.retry && flags.promote)
+    throw configurationError('--promote: cannot be combined with --retry')
   const request = {
     prefix: folderOf(operands[0] ?? ''),
     wait: wait && { ...wait, onProgress: (text: string) => progress.show(text) },
     retry: flags.retry,
+    promote: flags.promote,
+    check: flags.check,
     endpoints: flags.endpoints[0],
   }
   return withStore(command, process, async (store) => {

@@ -2,9 +2,10 @@
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import type { ChangeSummary } from '../../../client/rollout/state/diagnosis.js'
-import { loneInstances, loneWarning } from '../../../client/rollout/state/fleets.js'
+import { type Fleet, loneInstances, loneWarning } from '../../../client/rollout/state/fleets.js'
+import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
-import { printedCommand } from '../../output/printed-command.js'
+import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
 import type { Finding } from './find-undo.js'
 
@@ -17,18 +18,22 @@ export interface Listing {
   readonly survey: InstanceSurvey
   readonly findings: readonly Finding[]
   readonly disappeared: readonly Instance[]
-  /** The revisions whose rejections `--retry` has lifted. */
+  /** The revisions whose trials `--retry` has begun again. */
   readonly lifted: readonly number[] | undefined
+  /** The revisions that `--promote` has made stable. */
+  readonly promoted: readonly number[] | undefined
   /** The revisions of `--undo-on-reject`, by the revision that each has undone. */
   readonly undone: ReadonlyMap<number, number> | undefined
   readonly endpoints: string | undefined
 }
 
 export function linesOf(listing: Listing): string[] {
-  const { survey, findings, lifted = [] } = listing
+  const { survey, findings, lifted = [], promoted = [] } = listing
   return [
-    ...lifted.map((revision) => `Lifted the rejection at revision ${revision}`),
+    ...lifted.map((revision) => `Began the trial of revision ${revision} again`),
+    ...promoted.map((revision) => `Made revision ${revision} stable`),
     ...tableOf(survey),
+    ...describeRollouts(survey).map(escapeControls),
     ...findings.flatMap((each) => describeRejection(each, listing)).map(escapeControls),
   ]
 }
@@ -46,6 +51,17 @@ function tableOf({ instances }: InstanceSurvey): string[] {
   return formatTable([['INSTANCE', 'HOST', 'PID', 'STATE', 'REVISION', 'PREFIXES'], ...rows])
 }
 
+function describeRollouts({ instances, fleets }: InstanceSurvey): string[] {
+  const lines = fleets.map(summarizeRollout).flatMap(({ prefixes, standing, trial, text }) => {
+    const line = `Rollout of ${listOf(prefixes.map(quote))}: ${text}`
+    // That of a halt is among the rejections.
+    return standing === 'trial' && trial?.reason !== undefined
+      ? [line, `  The failure: ${trial.reason}`]
+      : line
+  })
+  return instances.length > 0 && lines.length > 0 ? ['', ...lines] : lines
+}
+
 function describeRejection(finding: Finding, listing: Listing): string[] {
   const { rejection, undo, diagnosis, halt } = finding
   const { key, revision, reason } = rejection
@@ -56,14 +72,20 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
   ]
   const undone = undoneOf(finding, listing)
   if (undone) return [...lines, `Undid revision ${undone.revision} (new revision ${undone.by})`]
+  const candidates = candidatesOf(finding)
+  if (halt !== undefined && candidates === undefined && diagnosis?.suspects.length) {
+    lines.push('Changed since the stable revision:', ...describeChanges(diagnosis.suspects))
+  }
   if (undo !== undefined) lines.push('command' in undo ? `To undo: ${undo.command}` : undo.advice)
-  lines.push(...describeChanges(candidatesOf(finding) ?? []))
+  lines.push(...describeChanges(candidates ?? []))
+  const rollback = rollbackCommand(finding, listing)
+  if (rollback !== undefined) lines.push(`To return to the stable values: ${rollback}`)
   if (diagnosis?.heldUp.length) {
     lines.push('These changes are held up too:', ...describeChanges(diagnosis.heldUp))
   }
   if (halt !== undefined) {
     lines.push(
-      'The rollout is blocked: no instance restarts with these settings.',
+      'The trial is halted: no further instance takes these settings.',
       `If they are not at fault: ${retryCommand(finding, listing)}`,
     )
   }
@@ -94,19 +116,31 @@ function undoneOf(
   return by === undefined ? undefined : { revision: undo.revision, by }
 }
 
+function rollbackCommand({ diagnosis }: Finding, { endpoints }: Listing): string | undefined {
+  if (diagnosis?.rollback === undefined) return undefined
+  const { prefix, to } = diagnosis.rollback
+  return printedCommand(
+    'rollback',
+    [prefix],
+    [...scopeFlags(prefix, false), '--to', String(to)],
+    endpoints,
+  )
+}
+
 function retryCommand({ folder }: Finding, { endpoints }: Listing): string {
   return printedCommand('instances', [folder], ['--retry'], endpoints)
 }
 
 export function jsonOf(listing: Listing): object {
-  const { survey, findings, disappeared, lifted } = listing
-  const { revision, instances, skipped } = survey
-  const undos = new Map(
-    findings.flatMap(({ instances: group, undo }) => group.map((each) => [each, undo] as const)),
+  const { survey, findings, disappeared, lifted, promoted } = listing
+  const { revision, instances, fleets, skipped } = survey
+  const byInstance = new Map(
+    findings.flatMap((finding) => finding.instances.map((each) => [each, finding] as const)),
   )
   const describe = (instance: Instance): object => {
-    const { host, pid, prefixes, running, rejected } = instance.report
-    const undo = undos.get(instance)
+    const { host, pid, prefixes, running } = instance.report
+    const { undo, rejection, halt } = byInstance.get(instance) ?? {}
+    const rejected = halt ? rejection : instance.report.rejected
     const { key, state } = instance
     const fields = { key, host, pid, state, prefixes, revision: running?.revision }
     if (state !== 'rejecting' || rejected === undefined) return fields
@@ -128,8 +162,15 @@ export function jsonOf(listing: Listing): object {
     skipped,
     rejections:
       findings.length > 0 ? findings.map((each) => jsonOfFinding(each, listing)) : undefined,
+    rollouts: fleets.length > 0 ? fleets.map(jsonOfRollout) : undefined,
     lifted,
+    promoted,
   }
+}
+
+function jsonOfRollout(fleet: Fleet): object {
+  const { folder, prefixes, standing, stable, trial } = summarizeRollout(fleet)
+  return { reports: folder, prefixes, state: standing, stable, trial }
 }
 
 function jsonOfFinding(finding: Finding, listing: Listing): object {
@@ -142,13 +183,14 @@ function jsonOfFinding(finding: Finding, listing: Listing): object {
     undo: undo && 'command' in undo ? undo.command : undefined,
     undone: undoneOf(finding, listing),
     candidates: candidatesOf(finding),
+    rollback: rollbackCommand(finding, listing),
     heldUp: diagnosis?.heldUp,
     retry: halt && retryCommand(finding, listing),
   }
 }
 
 export function warningsOf(
-  { survey: { instances, fleets, skipped }, findings, disappeared, lifted }: Listing,
+  { survey: { instances, fleets, skipped }, findings, disappeared, lifted, promoted }: Listing,
   prefix: string,
 ): string[] {
   const warnings = skipped
@@ -158,9 +200,7 @@ export function warningsOf(
     warnings.push(`skipped ${skipped.length} keys in all; --json lists them`)
   }
   for (const instance of disappeared) {
-    warnings.push(
-      `${nameOf(instance)} disappeared during the wait, while ${instance.state}; --expect N requires N current instances`,
-    )
+    warnings.push(`${nameOf(instance)} disappeared during the wait, while ${instance.state}`)
   }
   const unknown = instances.filter(({ state }) => state === 'unknown')
   if (unknown.length > 0) {
@@ -189,16 +229,18 @@ export function warningsOf(
   }
   const lone = loneInstances(fleets.flatMap(({ members }) => members))
   if (lone.length > 0) warnings.push(`${loneWarning(lone.length)}: ${namesOf(lone)}`)
-  if (lifted?.length === 0) warnings.push(`no rollout under ${quote(prefix)} is blocked`)
+  if (lifted?.length === 0) warnings.push(`no trial under ${quote(prefix)} is halted or paused`)
+  if (promoted?.length === 0)
+    warnings.push(`no rollout under ${quote(prefix)} has a change to promote`)
   if (instances.length === 0) warnings.push(`no instance reports under ${quote(prefix)}`)
-  return warnings.map((warning) => `warning: ${warning}`)
+  return warnings
 }
 
 export function namesOf(instances: readonly Instance[]): string {
   return listOf(instances.map(nameOf))
 }
 
-function listOf(names: readonly string[]): string {
+export function listOf(names: readonly string[]): string {
   const first = names.slice(0, maxNames).join(', ')
   return names.length > maxNames ? `${first} and ${names.length - maxNames} more` : first
 }

@@ -10,16 +10,22 @@ export interface Undone {
   readonly problems: readonly string[]
 }
 
-/** Undoes each culprit that is certain, as a whole or not at all. */
+/**
+ * Undoes each culprit that is certain, as a whole or not at all.
+ * @param only the revision of a deploy, which must not undo that of another
+ */
 export async function undoRejected(
   store: InstancesStore,
   findings: readonly Finding[],
+  only: number | undefined,
 ): Promise<Undone> {
   const undos = new Map<number, UndoCommand>()
   const problems = new Set<string>()
   for (const { undo, diagnosis } of findings) {
     const isCommand = undo !== undefined && 'command' in undo
-    if (isCommand && diagnosis?.isCertain) undos.set(undo.revision, undo)
+    if (isCommand && undo.revision !== (only ?? undo.revision))
+      problems.add(`not undone: the cause is revision ${undo.revision}, not this change`)
+    else if (isCommand && diagnosis?.isCertain) undos.set(undo.revision, undo)
     else if (isCommand || diagnosis?.culprit.kind === 'candidates')
       problems.add('not undone: the cause is not certain')
     else problems.add('not undone: no single undo is available')

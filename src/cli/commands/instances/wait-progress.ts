@@ -2,28 +2,34 @@
 
 import { escapeControls, quote } from '../../../base/encoding/quoting.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
-import type { InstanceSurvey } from '../../../client/rollout/state/survey.js'
+import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
+import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
 import { counted, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { namesOf } from './instances-output.js'
+import { isUnstable } from './wait-verdict.js'
 
 const defaultColumns = 80
 
 /** The most important part comes first, because a terminal cuts off the rest. */
 export function progressOf(
-  { instances }: InstanceSurvey,
+  { instances, fleets }: InstanceSurvey,
+  missing: readonly Instance[],
   prefix: string,
   expected: number,
 ): string {
-  if (instances.length === 0) return `waiting: no instance reports under ${quote(prefix)}`
+  if (instances.length + missing.length === 0)
+    return `waiting: no instance reports under ${quote(prefix)}`
   const behind = instances.filter(({ state }) => state !== 'current')
   const starting = behind.filter(({ report }) => report.running === undefined)
   const serving = behind.filter(({ report }) => report.running !== undefined)
-  const total = counted(Math.max(instances.length, expected), 'instance')
+  const total = counted(Math.max(instances.length + missing.length, expected), 'instance')
   const parts = [
+    ...fleets.filter(isUnstable).map((fleet) => summarizeRollout(fleet).text),
     `${instances.length - behind.length} of ${total} current`,
     instances.length < expected && `${expected - instances.length} not reporting`,
+    missing.length > 0 && `vanished: ${namesOf(missing)}`,
     starting.length > 0 && `not ready: ${namesOf(starting)}`,
     serving.length > 0 && `behind: ${namesOf(serving)}`,
   ]

@@ -34,7 +34,7 @@ export interface ChangeSummary {
 }
 
 export interface Diagnosis {
-  /** An undo skips a `leased` key, a rollout `record` and a consumer's `offsets`. With `none`, the settings have worked. */
+  /** An undo skips a `leased` key, a rollout `record` and a consumer's `offsets`. With `none`, the settings are stable. */
   readonly culprit: Culprit | { readonly kind: 'leased' | 'record' | 'offsets' | 'none' }
   /** Whether the culprit may be undone without asking anybody. */
   readonly isCertain: boolean
@@ -43,6 +43,8 @@ export interface Diagnosis {
   readonly suspects: readonly ChangeSummary[]
   /** The other changes that have not reached every instance. */
   readonly heldUp: readonly ChangeSummary[]
+  /** Returns a rolling fleet to its stable values, if there are candidates in just one prefix. */
+  readonly rollback?: { readonly prefix: string; readonly to: number } | undefined
 }
 
 /** A state whose marks may be unknown. */
@@ -82,15 +84,17 @@ export async function diagnose(
   if (!halt && isSameState(rejection, stable)) return { ...unknown, culprit: { kind: 'none' } }
   const inquiry = { ...rejected, until, read: cached(read) }
   const trials: Trials | undefined = stable
-    ? { good: stable, failed: rejection, key: rejection.key, isDisputed: halt !== 'failed' }
+    ? { good: stable, failed: rejection, key: rejection.key, cause: rejection.cause }
     : await reportedTrials(inquiry)
   if (trials === undefined) return unknown
   const { good, failed, cause } = trials
   const key = trials.key === undefined ? undefined : fromText(trials.key)
   const { changes, clientKeys } = await changesSince(inquiry, trials)
-  const clientKey = clientKeys.find((each) => each.key === key)
+  const lasting = revisionsOf(lastingChanges(changes))
+  const clientKey = clientKeys.find((each) => each.key === key || (halt && lasting.length === 0))
   if (clientKey && isRecordKey(clientKey.key)) return { ...unknown, culprit: { kind: 'record' } }
   if (clientKey) return { ...unknown, culprit: { kind: clientKey.isLeased ? 'leased' : 'offsets' } }
+  if (stable && lasting.length === 0) return { ...unknown, culprit: { kind: 'none' } }
   if (cause !== undefined && changes.every(({ revision }) => revision < cause)) return unknown
 
   const emptied = rejected.prefixes.filter((_, at) => !halt && failed.marks[at]?.keys === 0)
@@ -98,14 +102,26 @@ export async function diagnose(
   const oldest = runningStates(rejected.siblings.map(reportOf)).reduce<Point>(older, good)
   const pending = await changesSince(inquiry, { ...trials, good: oldest })
   const isSuspect = ({ revision }: ChangeSummary) => suspects.includes(revision)
-  const hasDoubt = trials.isDisputed || good.marks === undefined || clientKeys.length > 0
+  // Only a trial shows that a rolling fleet works without the change, and it tries all revisions together.
+  const isDisputed = stable ? halt !== 'failed' || lasting.length > 1 : trials.isDisputed
+  const hasDoubt = isDisputed || good.marks === undefined || clientKeys.length > 0
   return {
     culprit,
     isCertain: culprit.kind === 'revision' && culprit.isSole && !hasDoubt,
     goodAt: good.revision,
     suspects: summariesOf(changes).filter(isSuspect),
     heldUp: summariesOf(lastingChanges(pending.changes)).filter((each) => !isSuspect(each)),
+    rollback: stable && culprit.kind === 'candidates' ? rollbackOf(changes) : undefined,
   }
+}
+
+function rollbackOf(changes: readonly SettingChange[]): Diagnosis['rollback'] {
+  const [first] = changes
+  const isCovered = ({ prefix, before }: SettingChange) =>
+    prefix === first?.prefix && before !== unknownValue
+  return first && changes.every(isCovered)
+    ? { prefix: first.prefix, to: first.revision - 1 }
+    : undefined
 }
 
 /** Whether instances run with what failed first, so that this failure narrows nothing down. */

@@ -2,7 +2,7 @@
 
 import { type InstanceReport, isSameMark, type SettingsState } from './instance-report.js'
 import { type Instance, isUpToDate, type StoredPrefix } from './instance-state.js'
-import type { RolloutRecord } from './rollout-record.js'
+import { isRunning, type RolloutRecord } from './rollout-record.js'
 
 export interface StoredRecord {
   readonly key: string
@@ -48,15 +48,24 @@ export function hasSamePrefixes(
   return a.length === b.length && a.every((prefix, at) => prefix === b[at])
 }
 
-/** Whether the record reveals a change that the instance lacks, in a prefix that the reader cannot see. */
-export function lacksHiddenChange(
-  { report: { prefixes, running, rejected, exited }, state, unreadable }: Instance,
+/** Whether the record shows that an instance is behind, although its report does not. */
+export function isOvertaken(
+  {
+    report: { prefixes, running, rejected, exited, member },
+    writtenAt,
+    state,
+    unreadable,
+  }: Instance,
   { stable, trial }: RolloutRecord,
 ): boolean {
+  // An instance that takes no part in trials cannot know of a retry, so its earlier verdict stays.
+  if (state === 'rejecting' && !member && trial && isRunning(trial) && writtenAt < trial.id)
+    return true
   const newest = (trial?.version ?? stable).state
   // An instance that has exited cannot report that the settings have changed since its rejection.
   const seen = state === 'current' ? running : state === 'rejecting' && exited && rejected
   if (!seen || seen.revision >= newest.revision) return false
+  // The record reveals a change that the reader cannot see.
   return prefixes.some((prefix, at) => unreadable.includes(prefix) && differsAt(newest, seen, at))
 }
 
@@ -77,7 +86,8 @@ export function standingOf(
   if (!members.some(({ report }) => report.member)) {
     // A record outlives its fleet when the service changes its prefixes, or no longer rolls.
     const isReplaced = live.length > 0 && members.every(({ state }) => state === 'current')
-    return isHalted && !isReplaced ? 'halted' : 'idle'
+    if (isHalted && !isReplaced) return 'halted'
+    return !trial && stored.some(Boolean) && isStored(stable.state) ? 'stable' : 'idle'
   }
   if (trial === undefined) return isStored(stable.state) ? 'stable' : 'pending'
   if (isHalted) return 'halted'

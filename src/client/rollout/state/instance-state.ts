@@ -14,6 +14,8 @@ export interface Instance {
   /** The key of its report. */
   readonly key: string
   readonly report: InstanceReport
+  /** The revision at which that was stored. */
+  readonly writtenAt: number
   readonly state: InstanceState
   /** Those of its prefixes that the reader may not read. */
   readonly unreadable: readonly string[]

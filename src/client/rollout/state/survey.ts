@@ -5,8 +5,9 @@ import { isRecordKey } from '../../../domain/keys/client-keys.js'
 import {
   type Fleet,
   failedKeyOf,
+  hasSamePrefixes,
   isMember,
-  lacksHiddenChange,
+  isOvertaken,
   type StoredRecord,
   standingOf,
 } from './fleets.js'
@@ -139,13 +140,13 @@ export class Surveyor {
     }
     const storedOf = (followed: Followed) =>
       scopesOf(followed).map((each) => observed.get(idOf(each)))
-    const judged = found.map(({ key, report, writtenAt }) => {
+    const judged = found.map((each): Instance => {
+      const { report, writtenAt } = each
       const stored = storedOf(report)
       const unreadable = report.prefixes.filter((_, at) => stored[at] === undefined)
-      const instance = { key, report, state: judgeInstance(report, writtenAt, stored), unreadable }
-      const { record } = records.find((each) => isMember(instance, each)) ?? {}
-      const state = record && lacksHiddenChange(instance, record) ? 'behind' : instance.state
-      return { instance: { ...instance, state }, writtenAt }
+      const instance = { ...each, state: judgeInstance(report, writtenAt, stored), unreadable }
+      const { record } = records.find((fleet) => isMember(instance, fleet)) ?? {}
+      return record && isOvertaken(instance, record) ? { ...instance, state: 'behind' } : instance
     })
     this.#previous = observed
     const present = withoutPastFailures(judged)
@@ -162,7 +163,7 @@ export class Surveyor {
       members: instances.filter((instance) => isMember(instance, each)),
     }))
     const listed = new Set(present)
-    const departed = judged.map(({ instance }) => instance).filter((each) => !listed.has(each))
+    const departed = judged.filter((each) => !listed.has(each))
     return { revision, instances, departed, fleets, skipped }
   }
 }
@@ -171,20 +172,15 @@ export class Surveyor {
  * An instance that has exited counts until the settings change, or until they work for an instance
  * that loaded them after the exit, which shows that they were not at fault.
  */
-function withoutPastFailures(
-  judged: readonly { readonly instance: Instance; readonly writtenAt: number }[],
-): Instance[] {
-  const worksSince = ({ prefixes }: InstanceReport, revision: number): boolean =>
+function withoutPastFailures(judged: readonly Instance[]): Instance[] {
+  const worksSince = (failed: Instance): boolean =>
     judged.some(
-      ({ instance: { state, report } }) =>
+      ({ state, report }) =>
         state === 'current' &&
-        (report.running?.revision ?? 0) >= revision &&
-        JSON.stringify(report.prefixes) === JSON.stringify(prefixes),
+        (report.running?.revision ?? 0) >= failed.writtenAt &&
+        hasSamePrefixes(report, failed.report),
     )
-  return judged
-    .filter(
-      ({ instance: { state, report }, writtenAt }) =>
-        !report.exited || (state === 'rejecting' && !worksSince(report, writtenAt)),
-    )
-    .map(({ instance }) => instance)
+  return judged.filter(
+    (each) => !each.report.exited || (each.state === 'rejecting' && !worksSince(each)),
+  )
 }

@@ -60,7 +60,7 @@ export async function openFleet(endpoint: string) {
       const timeOut = () => timers.mock.calls.findLast(([delayMs]) => delayMs === 420_000)?.[1]()
       const seen = async () => {
         const { revision } = await read()
-        await waitFor('a survey', () => spy.mock.lastCall?.[0] === revision)
+        await waitFor('a survey', () => spy.mock.lastCall?.[0] >= revision)
         return spy.mock.results.at(-1)?.value.instances.map(({ state }) => state)
       }
       await seen()
@@ -133,13 +133,11 @@ export function instancesCases(endpoint: () => string, { hasUndo = true } = {}):
     await client.put('app/x', '2')
     await report('a', { running: first })
     await report('b', { prefixes: ['other/'], running: await read(['other/']) })
+    await report('gone', { exited: true })
     await client.delete('live/gone')
     expect(await seen()).toEqual(['behind', 'current'])
     await report('a', { running: await read() })
-    expect(await result).toMatchObject({
-      code: 0,
-      err: 'metastore: warning: "gone" (pid 7) disappeared during the wait, while behind; --expect N requires N current instances\n',
-    })
+    expect(await result).toMatchObject({ code: 0, err: '' })
   })
 
   test('only the rejection of the stored settings fails the wait', async () => {

@@ -41,6 +41,8 @@ test.each([
   'live/ --expect 2',
   'live/ --wait --expect 0',
   'live/ --wait --expect x',
+  'live/ --retry --promote',
+  'live/ --undo-on-reject',
   '',
 ])('rejects "instances %s"', async (words) =>
   expect((await runLine(`instances ${words}`, {})).code).toBe(2),
@@ -356,18 +358,14 @@ test('a rejection of settings that other instances run with gets a warning', asy
 })
 
 test('the wait says what it is waiting for, on standard error only', async () => {
-  const { client, lease, read, report, wait } = await openFleet(endpoint)
+  const { client, read, report, wait } = await openFleet(endpoint)
   const old = await read()
   await client.put('app/x', '1')
   const running = await read()
-  const down = 'live/.rollout/0123456789abcdef/down/1'
   const { result, seen } = await wait('--expect 2 --json')
   for (const step of [
     () => report('a', { running: old }),
     () => report('b', {}),
-    () => client.put(down, ''),
-    () => client.put(down, '', { lease }),
-    () => client.delete(down),
     () => report('b', { running }),
   ]) {
     await step()
@@ -379,8 +377,6 @@ test('the wait says what it is waiting for, on standard error only', async () =>
   expect(progress).toEqual([
     'no instance reports under "live/"',
     '0 of 2 instances current; 1 not reporting; behind: "a" (pid 7)',
-    both,
-    `probes fail with the last good values too; ${both}`,
     both,
     '1 of 2 instances current; behind: "a" (pid 7)',
   ])

@@ -9,7 +9,7 @@ function open(stream: object, env = {}) {
 }
 
 const hostile = { state: 'behind', report: { host: '\x1b[2J\n\r\u009b界'.repeat(9), pid: 7 } }
-const hostileText = progressOf({ instances: [hostile], down: 0 }, 'live/', 1)
+const hostileText = progressOf({ instances: [hostile], fleets: [] }, [], 'live/', 1)
 
 test.each([
   ['a pipe', {}, {}],

@@ -1,0 +1,166 @@
+// The writes of `instances --retry` and `--promote`.
+
+import { rangeOf } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { readPages } from '../../../client/index.js'
+import type { InstancesStore } from '../../../client/rollout/follow-instances.js'
+import { isMember, reportFolderOf } from '../../../client/rollout/state/fleets.js'
+import {
+  isSameMark,
+  isSameState,
+  markOf,
+  type PrefixMark,
+} from '../../../client/rollout/state/instance-report.js'
+import { promoted, retried } from '../../../client/rollout/state/reconcile.js'
+import { rolloutsFolder } from '../../../client/rollout/state/rollout-keys.js'
+import { encodeRecord, type RolloutRecord } from '../../../client/rollout/state/rollout-record.js'
+import { type Reports, readReports } from '../../../client/rollout/state/survey.js'
+import { isAtRevision, type KeyValue, putOp, type RangeRequest } from '../../../wire/index.js'
+
+/** How often the records are read, while coordinators keep changing them. */
+const maxAttempts = 10
+
+export interface Edits {
+  /** As they were written. */
+  readonly records: readonly RolloutRecord[]
+  readonly warnings: readonly string[]
+}
+
+/** The record itself if there is nothing to do, or else its replacement, or what prevents that. */
+type Edit = (record: RolloutRecord, revision: number) => Promise<RolloutRecord | string>
+
+/** Begins the halted and paused trials under a report prefix again. */
+export function retryTrials(store: InstancesStore, prefix: string): Promise<Edits> {
+  return editRecords(store, prefix, '--retry', async (record, revision) =>
+    retried(record, revision + 1),
+  )
+}
+
+/**
+ * Makes the stored values stable for each fleet under a report prefix.
+ * @throws before it writes, if a fleet's prefix is empty or its contents are unknown
+ */
+export function promoteStored(store: InstancesStore, prefix: string): Promise<Edits> {
+  return editRecords(store, prefix, '--promote', async (record, revision) => {
+    const marks = record.prefixes.map((each) => readMark(store, each, revision))
+    return withStoredAsStable(record, await Promise.all(marks), revision)
+  })
+}
+
+/** @param marks those at `revision`, or undefined for a prefix that may not be read */
+function withStoredAsStable(
+  record: RolloutRecord,
+  marks: readonly (PrefixMark | undefined)[],
+  revision: number,
+): RolloutRecord | string {
+  const { prefixes, stable, trial } = record
+  const isTried = marks.every(
+    (mark, at) => !mark || isSameMark(mark, trial?.version.state.marks[at]),
+  )
+  const state = { revision, marks: marks.filter((mark) => mark !== undefined) }
+  const hidden = prefixes.filter((_, at) => marks[at] === undefined)
+  if (hidden.length > 0 && !(trial && isTried)) {
+    return `it requires read access to ${hidden.map(quote).join(', ')}, because the stored values are not on trial`
+  }
+  // A version keeps its ID, by which the instances say that they run it.
+  const other = isSameState(state, stable.state) ? stable : { id: revision + 1, state }
+  const version = trial && isTried ? trial.version : other
+  const emptied = prefixes.find(
+    (_, at) => version.state.marks[at]?.keys === 0 && stable.state.marks[at]?.keys !== 0,
+  )
+  if (emptied !== undefined) return `${quote(emptied)} has no keys; write the settings first`
+  return version === stable && !trial ? record : promoted(record, version)
+}
+
+async function readMark(
+  store: InstancesStore,
+  prefix: string,
+  revision: number,
+): Promise<PrefixMark | undefined> {
+  try {
+    return markOf((await readAll(store, prefix, { revision, keysOnly: true })).kvs)
+  } catch (error) {
+    if (hasCode(error, 'permission-denied')) return undefined
+    throw error
+  }
+}
+
+async function editRecords(
+  store: InstancesStore,
+  prefix: string,
+  flag: string,
+  edit: Edit,
+): Promise<Edits> {
+  const written = new Map<string, RolloutRecord>()
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    const { kvs, revision } = await readAll(store, prefix)
+    const reports = readReports(
+      kvs.map(({ key, value, modRevision, lease }) => ({
+        key,
+        value,
+        modRevision,
+        isLeased: lease !== 0n,
+      })),
+    )
+    const { writes, warnings } = await planEdits(reports, flag, (each) => edit(each, revision))
+    for (const { key, record, writtenAt } of writes.filter((each) => !written.has(each.key))) {
+      const ignoreLease = kvs.some((each) => each.lease !== 0n && each.key.toString() === key)
+      const put = { key: Buffer.from(key), value: Buffer.from(encodeRecord(record)), ignoreLease }
+      const { succeeded } = await store
+        .txn({ compare: [isAtRevision(put.key, writtenAt)], success: [putOp(put)] })
+        .catch((error: unknown) => explainDenial(error, key, flag))
+      if (succeeded) written.set(key, record)
+    }
+    if (writes.every(({ key }) => written.has(key))) {
+      return { records: [...written.values()], warnings }
+    }
+  }
+  throw new Error(`the rollouts under ${quote(prefix)} keep changing; run the command again`)
+}
+
+async function planEdits(
+  { records, found }: Reports,
+  flag: string,
+  edit: (record: RolloutRecord) => ReturnType<Edit>,
+): Promise<{ readonly writes: Reports['records']; readonly warnings: string[] }> {
+  const writes: Reports['records'][number][] = []
+  const problems: string[] = []
+  for (const stored of records) {
+    const record = await edit(stored.record)
+    if (typeof record !== 'string') {
+      if (record !== stored.record) writes.push({ ...stored, record })
+      continue
+    }
+    const problem = `${flag} cannot change the fleet under ${quote(reportFolderOf(stored.key))}: ${record}`
+    problems.push(problem)
+    // A record whose fleet is gone must not stand in the way of the others.
+    const isInUse = found.some((each) => isMember(each, stored))
+    if (isInUse || problems.length === records.length) throw new Error(problem)
+  }
+  return { writes, warnings: problems }
+}
+
+async function readAll(
+  store: InstancesStore,
+  prefix: string,
+  options: Partial<RangeRequest> = {},
+): Promise<{ readonly kvs: KeyValue[]; readonly revision: number }> {
+  const pages: (readonly KeyValue[])[] = []
+  let revision: number | undefined
+  for await (const page of readPages(
+    (each) => store.range({ ...each, ...options }),
+    rangeOf(prefix),
+  )) {
+    pages.push(page.kvs)
+    revision ??= page.revision
+  }
+  return { kvs: pages.flat(), revision: revision ?? 0 }
+}
+
+function explainDenial(error: unknown, key: string, flag: string): never {
+  if (!hasCode(error, 'permission-denied')) throw error
+  const folder = quote(rolloutsFolder(reportFolderOf(key)))
+  const message = `permission denied: ${flag} requires write access to ${folder}`
+  throw new MetastoreError(error.code, message, { cause: error })
+}

@@ -1,0 +1,107 @@
+// Follows the instances until a wait is over.
+
+import { CancelSource } from '../../../base/async/cancel-signal.js'
+import { messageOf } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
+import { followInstances, type InstancesStore } from '../../../client/rollout/follow-instances.js'
+import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
+import { Attendance } from './attendance.js'
+import { pastOf } from './find-undo.js'
+import { type Change, followersOf, trackChange, unfollowedProblem } from './own-change.js'
+import { progressOf } from './wait-progress.js'
+import { verdictOf } from './wait-verdict.js'
+
+export interface Wait {
+  readonly timeoutMs: number
+  /** The fewest instances that must be current. */
+  readonly expected: number
+  readonly undoOnReject?: boolean | undefined
+  /** Waits for this write, and only for the instances that follow its prefix. */
+  readonly change?: Change | undefined
+  /** Receives what the wait is waiting for, which may not have changed. */
+  readonly onProgress?: ((text: string) => void) | undefined
+}
+
+export interface Outcome {
+  readonly survey: InstanceSurvey
+  /** The instances that are gone without having left cleanly. */
+  readonly disappeared: readonly Instance[]
+  readonly failure?: string | undefined
+  readonly warning?: string | undefined
+  /** Set if the wait ended in an outage, so that the survey may be out of date. */
+  readonly outage?: string | undefined
+}
+
+/** Without a wait, it returns the first survey. */
+export async function watchInstances(
+  store: InstancesStore,
+  clock: Clock,
+  prefix: string,
+  wait: Wait | undefined,
+): Promise<Outcome> {
+  const timedOut = new CancelSource()
+  const timer = wait && clock.schedule(wait.timeoutMs, () => timedOut.abort(undefined))
+  // A survey can still be judged after the timeout.
+  const onProgress = (text: string) => timedOut.aborted || wait?.onProgress?.(text)
+  const judge = wait && judgeOf(store, prefix, { ...wait, onProgress })
+  let last: Outcome | undefined
+  let outage: string | undefined
+  const onOutage = (error: unknown): void => {
+    outage = messageOf(error)
+    onProgress(`waiting: cannot read the reports: ${outage}`)
+  }
+  const onSurvey = async (survey: InstanceSurvey): Promise<boolean> => {
+    const { isOver, ...outcome } = (await judge?.(survey)) ?? {
+      isOver: true,
+      survey,
+      disappeared: [],
+    }
+    last = outcome
+    outage = undefined
+    return isOver
+  }
+  try {
+    await followInstances({
+      store,
+      clock,
+      prefix,
+      signal: timedOut,
+      onOutage: wait && onOutage,
+      onSurvey,
+    })
+  } finally {
+    timer?.cancel()
+  }
+  if (last === undefined) {
+    throw new Error(`timed out before the reports were read${outage ? `: ${outage}` : ''}`)
+  }
+  return { ...last, outage }
+}
+
+/** The result takes each survey, and returns the outcome in case it is the last. */
+function judgeOf(
+  store: InstancesStore,
+  prefix: string,
+  { change, expected, onProgress }: Wait,
+): (survey: InstanceSurvey) => Promise<Outcome & { readonly isOver: boolean }> {
+  const attendance = new Attendance(store)
+  let fateAt: Awaited<ReturnType<typeof trackChange>> | undefined
+  let isFollowed = false
+  return async (all) => {
+    const survey = change ? followersOf(all, change) : all
+    isFollowed ||= survey.instances.length > 0
+    if (change && !isFollowed && all.instances.length > 0) {
+      const failure = unfollowedProblem(all, change, prefix)
+      return { survey: all, disappeared: [], failure, isOver: true }
+    }
+    if (change) fateAt ??= await trackChange(pastOf(store), change)
+    await attendance.take(survey)
+    const { missing, vanished: disappeared } = attendance
+    const verdict = verdictOf(survey, missing, expected)
+    if (verdict.kind === 'passed') {
+      return { survey, disappeared, ...(await fateAt?.(survey.revision)), isOver: true }
+    }
+    if (verdict.kind === 'waiting') onProgress?.(progressOf(survey, missing, prefix, expected))
+    return { survey, disappeared, failure: verdict.problem, isOver: verdict.kind === 'failed' }
+  }
+}
