@@ -33,7 +33,7 @@ export function lastPutOf({ revision, marks }: SettingsState): number {
 }
 
 /** Whether keys of an earlier state have been deleted after the given revision. */
-function hasShrunkSince(
+export function hasShrunkSince(
   revision: number,
   state: SettingsState,
   earlier: SettingsState | undefined,

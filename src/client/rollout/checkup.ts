@@ -40,6 +40,7 @@ export class Checkup {
   #probeMs = 0
   #startMs: number | undefined
   #isSlow = false
+  #hasPassed = false
   /** When the probes of a program that has been ready began to fail. */
   #failingSinceMs: number | undefined
   #slowTimer: Timer | undefined
@@ -52,8 +53,9 @@ export class Checkup {
     return this.#status.health
   }
 
-  /** Whether it serves, and its last probe has passed. */
+  /** Whether it is not down, and its last probe has passed. */
   get isHealthy(): boolean {
+    if (this.health === 'starting') return this.#hasPassed
     return isServing(this) && this.#failingSinceMs === undefined
   }
 
@@ -112,7 +114,11 @@ export class Checkup {
     const { signal } = this.#ended
     const beganMs = clock.nowMs()
     const timed = async (): Promise<void> => {
-      await this.#probe(signal)
+      await this.#probe(signal).catch((error: unknown) => {
+        if (!signal.aborted) this.#hasPassed = false
+        throw error
+      })
+      this.#hasPassed = true
       this.#startMs ??= clock.nowMs() - beganMs
       this.#slowTimer?.cancel()
     }

@@ -142,12 +142,23 @@ export class FleetKeys {
     }
     const layers = await Promise.all(prefixes.map(layerOf))
     if (!isSameState(state, stateOf({ revision, layers }))) return undefined
-    const changedAt = await findChangeRevision(state, {
+    return this.dated({ revision: state.revision, fromCache: false, layers }, undefined, signal)
+  }
+
+  /** Adds the revision by which messages name the keys. See {@link findChangeRevision}. */
+  async dated(
+    snapshot: PrefixSnapshot,
+    earlier: SettingsState | undefined,
+    signal: CancelSignal,
+  ): Promise<PrefixSnapshot> {
+    const { calls, prefixes } = this.#options
+    const changedAt = await findChangeRevision(stateOf(snapshot), {
       ranges: prefixes.map((prefix) => rangeOf(prefix)),
       read: (request) => calls.range(request, { signal }),
       isThorough: false,
+      earlier,
     })
-    return { revision: state.revision, changedAt, fromCache: false, layers }
+    return { ...snapshot, changedAt }
   }
 
   async #oldestKept(wanted: number, now: number, signal: CancelSignal): Promise<number> {

@@ -199,7 +199,7 @@ export class Follower<Values> {
     const isSuspect = run && this.#isOnTrial(run) && !run.checkup.isHealthy && !isBlameless
     const matters =
       record?.trial !== undefined || record?.wave.includes(this.#options.reporter.name)
-    if (isSuspect && this.#failure?.trial !== record?.trial?.id) this.#departure = 'vanish'
+    if (isSuspect && this.#failure?.trial !== record?.trial?.id) this.#departure = 'expire'
     else if (matters) this.#departure = 'linger'
     if (this.#live !== undefined) this.#publish()
   }

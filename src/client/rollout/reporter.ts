@@ -6,7 +6,7 @@ import { configurationError, hasCode, messageOf } from '../../base/errors/errors
 import { type Clock, pause } from '../../base/time/clock.js'
 import { ExpansionError } from '../../transfer/keys/index.js'
 import { folderOf } from '../../transfer/keys/prefix-rule.js'
-import { awaitCleanup, Retries } from '../concurrency/index.js'
+import { awaitCleanup, defaultTtlSeconds, Retries } from '../concurrency/index.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { type ClientConnection, ClientContext } from '../context.js'
 import { Registration } from '../coordination/registration.js'
@@ -35,9 +35,10 @@ export function newIdentity(): Identity {
 
 /**
  * What becomes of a report when its instance stops. With `announce`, watchers see a last report before
- * it is deleted. With `linger`, that one stays for a while. With `vanish`, there is none.
+ * it is deleted. With `linger`, that one stays for a while. With `vanish`, there is none. With `expire`,
+ * the report stays as if the process had been killed, which gives a supervisor time to replace it.
  */
-export type Departure = 'announce' | 'linger' | 'vanish'
+export type Departure = 'announce' | 'linger' | 'vanish' | 'expire'
 
 export interface ReporterOptions {
   /** Defaults to {@link newIdentity}. */
@@ -185,15 +186,16 @@ export class Reporter {
   }
 
   /** A lingering report moves to a lease that nobody renews, with no gap in which a wait could pass. */
-  async #writeLast(how: 'announce' | 'linger'): Promise<void> {
+  async #writeLast(how: Exclude<Departure, 'vanish'>): Promise<void> {
     const { connection, under, onWarning } = this.#options
     const rejected = this.#state.hasFailed ? this.#state.summary.rejected : undefined
     try {
-      const report = { ...this.#identity, ...this.#rollout, rejected, exited: true }
+      const report = { ...this.#identity, ...this.#rollout, rejected, exited: how !== 'expire' }
       const put = { key: Buffer.from(this.#key), value: Buffer.from(encodeReport(report)) }
       await this.#writing
-      if (how === 'linger') {
-        const { id: lease } = await connection.calls.leaseGrant({ ttl: exitedTtlSeconds })
+      if (how !== 'announce') {
+        const ttl = how === 'linger' ? exitedTtlSeconds : defaultTtlSeconds
+        const { id: lease } = await connection.calls.leaseGrant({ ttl })
         await connection.calls.put({ ...put, lease })
       } else if (this.#registration?.registered) {
         await connection.calls.put({ ...put, ignoreLease: true })

@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { Mutex } from '../../base/async/mutex.js'
+import { changeRevisionOf, hasShrunkSince } from '../config/change-revision.js'
 import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import type { FleetKeys, RecordReading } from './fleet-keys.js'
 import { isSameState, stateOf } from './state/instance-report.js'
@@ -53,7 +54,7 @@ export class Versions<Values> {
     return this.#lookups.run(async () => {
       if (record === undefined) return undefined
       const lookUp = async (version: Version) => {
-        return { version, known: await this.#lookUp(version, revision, signal) }
+        return { version, known: await this.#lookUp(version, record.stable, revision, signal) }
       }
       const stable = await lookUp(record.stable)
       const trial = record.trial && (await lookUp(record.trial.version))
@@ -62,15 +63,25 @@ export class Versions<Values> {
     })
   }
 
-  async #lookUp({ id, state }: Version, now: number, signal: CancelSignal): Promise<Known<Values>> {
+  async #lookUp(
+    { id, state }: Version,
+    stable: Version,
+    now: number,
+    signal: CancelSignal,
+  ): Promise<Known<Values>> {
     const { keys, atHand, valuesOf } = this.#options
     const same = this.#known.find(({ version }) => isSameState(state, version.state))?.known
     if (same?.snapshot) return same
-    const snapshot =
+    let snapshot =
       atHand().find((each) => each && isSameState(state, stateOf(each))) ??
       (same ? undefined : await keys.readState(state, now, signal))
     const before = this.#known.find(({ version }) => version.id === id)?.known
     if (snapshot === undefined) return before ?? { kind: 'lost' }
+    if (
+      hasShrunkSince(changeRevisionOf(snapshot), stateOf(snapshot), stable.state) &&
+      id !== stable.id
+    )
+      snapshot = await keys.dated(snapshot, stable.state, signal)
     if (before?.snapshot && hasSameContents(before.snapshot, snapshot))
       return { ...before, snapshot }
     const values = await valuesOf(snapshot)

@@ -94,7 +94,7 @@ describe('a good change', () => {
     expect(fleet.pools).toEqual([20, 20, 20, 20])
   })
 
-  test.for([0, 2000, 4000])(
+  test.for([500, 2000, 4000])(
     'survives two instances that close %i ms into its trial',
     async (ms) => {
       const fleet = await Services.start({ rolling: { ready: () => true, minReadyMs: 3000 } })

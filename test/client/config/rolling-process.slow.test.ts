@@ -54,12 +54,12 @@ test.concurrent.each(ways)('closing a client (%s) in a trial is a clean exit', a
   const client = way === 'embedded' ? server.client : connect(server.endpoints)
   const report = async () => {
     const entries = await leader.client.list('instances/')
-    return parseReport(entries.find(({ key }) => !key.includes('.rollout/')).value).report
+    return parseReport(entries.find(({ key }) => !key.includes('.rollout/'))?.value ?? '').report
   }
   await client.put('app/pool', '10')
   await client.config('app/', Pool, { ...quickly, rolling: { ready: () => true } })
   await client.put('app/pool', '20')
-  await waitFor('the bake time', async () => (await report()).member.bakeLeftMs > 0)
+  await waitFor('the bake time', async () => (await report())?.member?.bakeLeftMs > 0)
   await (way === 'embedded' ? server : client).close()
   expect(hasLeftCleanly(await report())).toBe(true)
   expect((await recordOf(leader.client)).trial).toMatchObject({
@@ -88,6 +88,11 @@ function program(name: string, body: string) {
   return {
     client,
     start,
+    /** Spares a test the time that the report of a crashed process takes to expire. */
+    async expire() {
+      for (const { key } of await client.list('instances/'))
+        if (!key.includes('.rollout/')) await client.delete(key)
+    },
     put: (pool: number) => client.put('app/pool', String(pool)),
     /** Also checks that the process exits promptly. In an outage, its first request takes 2 s more to fail. */
     async run(endpoints?: string) {
@@ -111,15 +116,10 @@ describe.concurrent('a service', () => {
     ['exits-with-0', 'process.exit(0)', 0],
   ] as const)('that %s halts the change the second time', async ([name, crash, code]) => {
     const check = `() => void setImmediate(() => { if (config.value.pool === 0) ${crash} })`
-    const { client, put, start, wait } = program(
+    const { put, start, expire, wait } = program(
       name,
       `config.on('change', ${check}); (${check})()`,
     )
-    /** Spares the test the lease's time to live. */
-    const expire = async () => {
-      for (const { key } of await client.list('instances/'))
-        if (!key.includes('.rollout/')) await client.delete(key)
-    }
     await put(10)
     await using first = await start()
     await put(0)
@@ -163,11 +163,17 @@ describe.concurrent('a job that runs out of work', () => {
   })
 
   test('proves nothing with a failing exit code', async () => {
-    const { client, put, run } = program('failing', 'if (!config.value.pool) process.exitCode = 3')
+    const { client, put, run, expire } = program(
+      'failing',
+      'if (!config.value.pool) process.exitCode = 3',
+    )
     const modRevision = await put(10)
     await run()
     await put(0)
-    for (const _ of [1, 2]) expect(await run()).toEqual([3, 'started with 0\n'])
+    for (const _ of [1, 2]) {
+      expect(await run()).toEqual([3, 'started with 0\n'])
+      await expire()
+    }
     expect(await run()).toEqual([0, 'started with 10\n'])
     const { stable, trial } = await recordOf(client)
     expect([stable.state.marks, trial.stage.name]).toEqual([[{ keys: 1, modRevision }], 'halted'])

@@ -18,7 +18,8 @@ else require('node:http').createServer((_, response) => response.end(MODE)).list
 /** Runs a command in this process, or with the `main.js` of another build. */
 function launch(words: string[], variables: object, main?: string) {
   const env = { PATH: process.env.PATH, ...variables }
-  const sink = { write: (text) => (job.output += text), on: () => {} }
+  let output = ''
+  const sink = { write: (text) => (output += text), on: () => {} }
   const argv = ['node', 'metastore', ...words]
   const fake = Object.assign(new EventEmitter(), { argv, env, stdout: sink, stderr: sink })
   const spawned = async (): Promise<number> => {
@@ -27,15 +28,12 @@ function launch(words: string[], variables: object, main?: string) {
     fake.on('SIGTERM', () => child.kill())
     return (await once(child, 'close'))[0]
   }
-  const job = {
-    output: '',
-    ended: main === undefined ? runCommand(fake) : spawned(),
-    stop() {
-      fake.emit('SIGTERM')
-      return job.ended
-    },
+  const ended = main === undefined ? runCommand(fake) : spawned()
+  const stop = () => {
+    fake.emit('SIGTERM')
+    return ended
   }
-  return job
+  return { ended, stop, output: () => output }
 }
 
 /** Four places for an HTTP program under `run`, which answers with the value of `web/mode`. */
@@ -60,7 +58,7 @@ export async function openWebFleet(endpoint: string) {
     client,
     answers,
     stop,
-    logs: () => runs.map(({ output }) => output),
+    logs: () => runs.map(({ output }) => output()),
     caches: () => ports.map((port) => readFileSync(`${folder.path}/${port}`, 'utf8')),
     allServe: (mode: string) =>
       waitFor(mode, async () => (await answers()).every((each) => each === mode), 60_000),
@@ -78,7 +76,7 @@ export async function openWebFleet(endpoint: string) {
     async instances(flags: string, main?: string) {
       const words = `instances live/ ${flags}`.split(' ')
       const job = launch(words, { ETCDCTL_ENDPOINTS: endpoint }, main)
-      return { code: await job.ended, output: job.output }
+      return { code: await job.ended, output: job.output() }
     },
     /** Resolves with the fewest programs that answered during `work`. */
     async fewestDuring(work: () => Promise<void>): Promise<number> {

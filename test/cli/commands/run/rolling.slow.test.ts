@@ -157,7 +157,7 @@ describe('a good change', () => {
   test('outlasts a scale-down of the admitted instances, which narrows the waves', () =>
     play(12, [...brief, 'slow'], async (t) => {
       await t.set('good-9')
-      await t.pass(25)
+      await t.pass(22)
       const leaving = t.fleet.pods.toSorted((a, b) => +a.isServing - +b.isServing).slice(0, 8)
       for (const pod of leaving) t.fleet.remove(pod)
       expect(await t.pass(80)).toBe(3)
