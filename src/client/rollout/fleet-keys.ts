@@ -132,7 +132,7 @@ export class FleetKeys {
     now: number,
     signal: CancelSignal,
   ): Promise<PrefixSnapshot | undefined> {
-    const { calls, prefixes } = this.#options
+    const { prefixes } = this.#options
     const revision = await this.#oldestKept(state.revision, now, signal)
     const layerOf = async (prefix: string) => {
       const { kvs } = await this.#readAll(prefix, { revision }, signal)

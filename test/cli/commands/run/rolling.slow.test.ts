@@ -154,15 +154,19 @@ describe('a good change', () => {
     }),
   )
 
-  test('outlasts a scale-down of the admitted instances, which narrows the waves', () =>
+  test.each([
+    ['that serve narrows the waves', -1, undefined, 3],
+    ['that are starting with it halts it', 1, 'lost', 4],
+  ])('and a scale-down of instances %s', (_, order, stage, fewest) =>
     play(12, [...brief, 'slow'], async (t) => {
       await t.set('good-9')
-      await t.pass(22)
-      const leaving = t.fleet.pods.toSorted((a, b) => +a.isServing - +b.isServing).slice(0, 8)
-      for (const pod of leaving) t.fleet.remove(pod)
-      expect(await t.pass(80)).toBe(3)
-      expect(t.serving()).toEqual(all(4, 'good-9'))
-    }))
+      await t.pass(25)
+      const pods = t.fleet.pods.toSorted((a, b) => order * (+a.isServing - +b.isServing))
+      for (const pod of pods.slice(0, 8)) t.fleet.remove(pod)
+      await t.pass(10)
+      expect([await t.pass(40), await t.stage()]).toEqual([fewest, stage])
+    }),
+  )
 
   test('is what one instance of a stopped fleet starts with', () =>
     play(3, brief, async (t) => {
