@@ -30,11 +30,15 @@ export interface Edits {
 /** The record itself if there is nothing to do, or else its replacement, or what prevents that. */
 type Edit = (record: RolloutRecord, revision: number) => Promise<RolloutRecord | string>
 
-/** Begins the halted and paused trials under a report prefix again. */
+/** Begins the halted and paused trials under a report prefix again, unless their values are replaced. */
 export function retryTrials(store: InstancesStore, prefix: string): Promise<Edits> {
-  return editRecords(store, prefix, '--retry', async (record, revision) =>
-    retried(record, revision + 1),
-  )
+  return editRecords(store, prefix, '--retry', async (record, revision) => {
+    const triedAt = record.trial?.version.state.revision
+    if (triedAt === undefined) return record
+    const keys = (await readKeys(store, record, revision)).flatMap((each) => each ?? [])
+    const isReplaced = keys.some(({ lease, modRevision }) => lease === 0n && modRevision > triedAt)
+    return isReplaced ? record : retried(record, revision + 1)
+  })
 }
 
 /**
@@ -43,8 +47,8 @@ export function retryTrials(store: InstancesStore, prefix: string): Promise<Edit
  */
 export function promoteStored(store: InstancesStore, prefix: string): Promise<Edits> {
   return editRecords(store, prefix, '--promote', async (record, revision) => {
-    const marks = record.prefixes.map((each) => readMark(store, each, revision))
-    return withStoredAsStable(record, await Promise.all(marks), revision)
+    const marks = (await readKeys(store, record, revision)).map((keys) => keys && markOf(keys))
+    return withStoredAsStable(record, marks, revision)
   })
 }
 
@@ -73,17 +77,18 @@ function withStoredAsStable(
   return version === stable && !trial ? record : promoted(record, version)
 }
 
-async function readMark(
+/** Returns the keys of each prefix without their values, or undefined for one that may not be read. */
+function readKeys(
   store: InstancesStore,
-  prefix: string,
+  { prefixes }: RolloutRecord,
   revision: number,
-): Promise<PrefixMark | undefined> {
-  try {
-    return markOf((await readAll(store, prefix, { revision, keysOnly: true })).kvs)
-  } catch (error) {
-    if (hasCode(error, 'permission-denied')) return undefined
-    throw error
-  }
+): Promise<(KeyValue[] | undefined)[]> {
+  const read = (prefix: string) =>
+    readAll(store, prefix, { revision, keysOnly: true }).then(
+      ({ kvs }) => kvs,
+      (error: unknown) => (hasCode(error, 'permission-denied') ? undefined : Promise.reject(error)),
+    )
+  return Promise.all(prefixes.map(read))
 }
 
 async function editRecords(

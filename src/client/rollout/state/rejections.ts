@@ -44,9 +44,10 @@ export function rejectionsOf({ instances, fleets }: InstanceSurvey): Rejected[] 
   }
   const reported = [...groups.values()].flatMap((group) => {
     const leading = group.reduce((a, b) => (runningAt(b) > runningAt(a) ? b : a))
-    const { prefixes, exact, rejected: rejection, member } = leading.report
+    const { prefixes, exact, rejected: rejection } = leading.report
     if (rejection === undefined) return []
-    const record = member && fleets.find((fleet) => isMember(leading, fleet))?.record
+    const fleet = fleets.find((each) => isMember(leading, each))
+    const record = fleet?.members.some(({ report }) => report.member) ? fleet.record : undefined
     const folder = reportFolderOf(leading.key)
     return { prefixes, exact, folder, rejection, instances: group, record }
   })

@@ -161,6 +161,14 @@ describe('instances of 0.10.0', () => {
     expect((await result).err).toContain('before the change was stable')
   })
 
+  test('cannot have a change undone while newer ones run its trial', async () => {
+    const { good, state, report, fail, run, values } = await openOld({})
+    await report('new', { running: good, member: { health: 'ready', runs: [] } })
+    await fail('b', good, state.revision)
+    expect((await run('instances live/ --wait --undo-on-reject')).err).toContain('not undone')
+    expect(await values()).toEqual(['5', 'old'])
+  })
+
   test('fail it with their verdict, until a retry', async () => {
     const { good, state, fail, run, states } = await openOld({
       verdict: { kind: 'failed', reason: 'it exited' },
@@ -190,11 +198,21 @@ describe('--retry', () => {
     },
   )
 
+  test('leaves a trial whose values have been replaced, unless only leased keys have', async () => {
+    const { client, lease, deploy, halt, run } = await open()
+    await deploy({ workers: 5 })
+    await halt()
+    await deploy({ workers: 4 })
+    expect((await run('instances live/ --retry')).err).toContain('no trial under')
+    await halt()
+    await client.put('app/peer', '1', { lease })
+    expect((await run('instances live/ --retry')).out).toMatch(/^Began the trial/)
+  })
+
   test('keeps what a coordinator writes at the same time', async () => {
     const { deploy, halt, stored, run } = await open()
     await deploy({ workers: 5 })
     const stable = await halt()
-    await deploy({ workers: 6 })
     beforeNext('txn', () => halt('lost', stable))
     expect((await run('instances live/ --retry')).out).toMatch(/^Began the trial/)
     expect((await stored()).stable.state).toEqual(stable)
