@@ -1,6 +1,7 @@
 // Decides what a process starts with, unless it is admitted to a trial first. It is pure.
 
-import { quote } from '../../base/encoding/quoting.js'
+import { shellWord } from '../../base/encoding/quoting.js'
+import { advise } from '../../domain/remedies/advise.js'
 import { lastPutOf } from '../config/change-revision.js'
 import { isRunning } from './state/rollout-record.js'
 import { type Choice, choiceOf, compareStored, type RecordView } from './versions.js'
@@ -61,6 +62,7 @@ function stableOf<Values>(view: RecordView<Values>, start: Start<Values>): Start
     return { kind: 'start', choice: start.offered, warning }
   }
   if (isRunning(view.record.trial)) return wait
-  const problem = `${subject} are not valid for this version of the service, and no trial of the stored values is running; to make those stable, run: metastore instances ${quote(start.under)} --promote`
+  const remedy = advise('promote-stored-values', { reports: shellWord(start.under) })
+  const problem = `${subject} are not valid for this version of the service, and no trial of the stored values is running; ${remedy}`
   return { kind: 'fail', problem }
 }

@@ -97,6 +97,14 @@ export const commandRemedies = {
     commands: () => ['--force'],
     text: ([force], { prefix }) => `use ${prefix}, or add ${force}`,
   }),
+  'retry-trial': safe<'command'>({
+    commands: ({ command }) => [command],
+    text: ([retry]) => `If they are not at fault: ${retry}`,
+  }),
+  'promote-stored-values': destructive<'reports'>({
+    commands: ({ reports }) => [`metastore instances ${reports} --promote`],
+    text: ([promote]) => `to make those stable, run: ${promote}`,
+  }),
   'accept-described-loss': destructive<'command'>({
     commands: ({ command }) => [command],
     text: ([accept]) => `to continue with the surviving records: ${accept}`,

@@ -5,6 +5,7 @@ import type { ChangeSummary } from '../../../client/rollout/state/diagnosis.js'
 import { type Fleet, loneInstances, loneWarning } from '../../../client/rollout/state/fleets.js'
 import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
 import type { Finding } from './find-undo.js'
@@ -86,7 +87,7 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
   if (halt !== undefined) {
     lines.push(
       'The trial is halted: no further instance takes these settings.',
-      `If they are not at fault: ${retryCommand(finding, listing)}`,
+      advise('retry-trial', { command: retryCommand(finding, listing) }),
     )
   }
   return lines
