@@ -7,7 +7,6 @@ import { freePorts } from '../../../src/embed/testing/free-ports.js'
 import { block } from '../../guest/manual.js'
 import { createCluster, sourced } from '../../support/init-cluster.js'
 import { StartedProcess } from '../../support/started-process.js'
-import { waitFor } from '../../support/wait-for.js'
 import { linkPackage } from './manual.js'
 
 const guide = (pattern: RegExp) => block(['guides/configuration', 'guides/rollouts'], pattern)
@@ -42,7 +41,8 @@ async function openShop(folder: string) {
       await mkdir(cwd)
       await save('shop.schema.yaml', cwd)
       await save('shop.py', cwd, onPort)
-      const script = `exec ${onPort(await command(/metastore run .* shop\.py/))}`
+      const run = onPort(await command(/metastore run .* shop\.py/))
+      const script = `exec ${run.replace('--min-ready 10s', '--min-ready 2s')}`
       const options = { ...optionsOf('shop', script, cwd), readyText: 'db.internal 5432' }
       const instance = await StartedProcess.start(options)
       onTestFinished(async () => void (await instance.kill()))
@@ -64,27 +64,26 @@ async function deploy(folder: string, ports: readonly number[]) {
     'metastore cert client shop-deploy',
   ]
   await succeeds(as('admin', users.join('\n')))
-  const [merge, wait, retry] = [/import .* --reason/, /instances .* --wait/, /instances .* --retry/]
+  const [merge, wait, retry] = [/import .* --reason/, /import .* --wait/, /instances .* --retry/]
   await commit()
   await succeeds(deployer(merge))
   await Promise.all(ports.map(startInstance))
-  expect(await succeeds(deployer(wait))).toContain('waiting: 0 of 3 instances current')
+  expect(await succeeds(deployer(wait))).toContain('stable at revision')
 
   // The schema allows this, but the program exits.
   await commit((text) => text.replace(/^regions.*/m, ''))
-  await succeeds(deployer(merge))
-  expect((await deployer(wait)).code).toBe(1)
-  // The record's rejection follows that of the report.
-  await waitFor('a blocked rollout', async () => (await deployer(wait)).output.includes('--retry'))
+  expect(await deployer(wait)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('--retry'),
+  })
   if (folder !== '') {
     expect((await deployer(retry)).output).toContain('"shop/instances/production/.rollout/"')
     await succeeds(as('admin', await guide(/user add shop-deploy --write/)))
   }
-  expect(await succeeds(deployer(retry))).toContain('Lifted the rejection')
+  expect(await succeeds(deployer(retry))).toContain('Began the trial')
 }
 
 test('the deploy user can wait and retry, with and without a folder per environment', async () => {
   const ports = await freePorts(6)
-  // Both mostly wait for --min-ready.
   await Promise.all([deploy('', ports.slice(0, 3)), deploy('production/', ports.slice(3))])
 })

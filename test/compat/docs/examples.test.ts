@@ -19,6 +19,8 @@ const pages = [
   'docs/reference/command-line.md',
   'docs/reference/http-api.md',
 ]
+const waitingImport =
+  'metastore import shop.yaml --prefix shop/settings/ --schema shop.schema.yaml --prune --wait'
 /** How each block that cannot run here starts. The README.md in this folder gives the reasons. */
 const blocksNotRun = {
   'docs/guides/install.md': [
@@ -28,8 +30,8 @@ const blocksNotRun = {
     'docker build',
     'npm install git+',
   ],
-  'docs/guides/configuration.md': ['metastore put edge/nginx.conf', 'metastore instances'],
-  'docs/guides/rollouts.md': ['metastore instances'],
+  'docs/guides/configuration.md': ['metastore put edge/nginx.conf', waitingImport],
+  'docs/guides/rollouts.md': [waitingImport],
   'docs/guides/import-export.md': ['consul kv export'],
 }
 /** The first starts the server for every page below; the second is what CI runs. */
