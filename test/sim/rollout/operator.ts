@@ -7,7 +7,7 @@ import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
 import type { Fleet } from './fleet.js'
 import { checkPassedWait } from './guarantee.js'
-import { type Period, seconds } from './ledger.js'
+import { type Life, type Period, seconds } from './ledger.js'
 import type { User } from './server.js'
 import { badKeys, reportPrefix } from './values.js'
 import { checkUndo } from './verdict-rules.js'
@@ -64,6 +64,10 @@ export class Operator {
       await this.expectArrival()
     }
     if (ledger.violations.size > 0) return
+    // A program that could not start with the stable values fails a wait until its last report expires.
+    const isFailure = ({ toMs, runs, reports }: Life) =>
+      toMs < Infinity && reports.at(-1)?.toMs === Infinity && runs.some((run) => !ledger.hasWorked(run))
+    await fleet.until(() => ![...ledger.lives.values()].some(isFailure), 60_000)
     const { exitCode, text } = await clock.complete(this.wait(50_000))
     if (exitCode !== 0) return ledger.violate('liveness, the last wait fails', text)
     const again = await clock.complete(this.wait(50_000))
