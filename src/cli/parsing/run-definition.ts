@@ -26,7 +26,7 @@ export const runDefinition = {
       flag(
         '--on-change <action>',
         'What to do when variables change: rolling, restart, signal:NAME or none (default: none). ' +
-          'With rolling, which needs --report, instances restart in turns and keep the last good values if the program fails. ' +
+          'With rolling, which needs --report, one instance tries a change before the others, and returns to the stable values if the program fails. ' +
           "A signal does not update the program's environment",
       ),
       ['rolling', 'restart', 'signal:HUP', 'none'],

@@ -17,7 +17,7 @@ export interface RollingConfigOptions<Value = unknown> {
   readonly ready?: ((value: Value, signal: AbortSignal) => unknown) | undefined
 }
 
-/** Returns undefined if the configuration does not take turns. */
+/** Returns undefined if the configuration is not rolling. */
 export function rollingOptionsOf<Value>(
   rolling: boolean | RollingConfigOptions<Value> | undefined,
   report: string | undefined,
@@ -27,6 +27,6 @@ export function rollingOptionsOf<Value>(
   checkOptions(options, 'minReadyMs', 'bakeTimeMs', 'ready')
   if (report !== undefined) return options
   throw configurationError(
-    'rolling: needs the report option, under whose prefix the instances take turns',
+    'rolling: needs the report option, under whose prefix the instances coordinate',
   )
 }

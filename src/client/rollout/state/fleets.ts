@@ -130,7 +130,7 @@ export function loneInstances<Each extends Reported>(instances: readonly Each[])
 export function loneWarning(count: number): string {
   return (
     `${count} instances share a prefix, but each is in a fleet of its own, so they all restart at once; ` +
-    'only instances with the same --prefix list and the same --report prefix take turns'
+    'only instances with the same --prefix list and the same --report prefix form a fleet'
   )
 }
 
