@@ -9,6 +9,7 @@ import { grant, turnOnAuth } from '../support/users.js'
 import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
 
 const markup = '<img src=x onerror=alert(1)><b>bold'
+const recordKey = 'live/.rollout/0123456789abcdef/record'
 let browser: Browser
 
 beforeAll(async () => {
@@ -201,61 +202,74 @@ test('a key and its folder show that a saved value is rejected, and undo it', as
   expect(await client.get('app/workers')).toBe('4')
 })
 
-test('a blocked rollout shows its cause without the rejecting instance', async () => {
-  await using served = await serveKeys({ 'app/workers': '4', 'secrets/password': 'old' })
+test('a rollout shows its stage, the time left and the cause of a halt', async () => {
+  const hostile = `${markup}/`
+  await using served = await serveKeys({ 'app/workers': '4', [`${hostile}password`]: 'old' })
   await using client = connect(served.url)
-  const prefixes = ['app/', 'secrets/']
+  const prefixes = ['app/', hostile]
   const read = async () => {
     const pages = await Promise.all(prefixes.map((prefix) => client.range(prefix)))
     const layers = pages.map(({ entries }) => [{ modRevision: entries[0].revision }])
-    return stateOf({ revision: pages[0].revision, layers })
+    return { id: pages[0].revision, state: stateOf({ revision: pages[0].revision, layers }) }
   }
-  const good = await read()
-  const report = encodeReport({ host: 'b', pid: 1, prefixes, running: good })
-  await client.put('live/b-1-0123abcd', report, { lease: await client.lease({ ttlSeconds: 600 }) })
-  await client.put('secrets/password', 'new')
-  const rotated = await read()
-  const bad = await client.put('app/workers', 'four')
-  const state = await read()
-  const candidate = { state, attempts: [], verdict: { kind: 'failed', reason: markup, host: 'a' } }
-  const block = (worked) =>
-    client.put(
-      'live/.rollout/0123456789abcdef/record',
-      encodeRecord({ prefixes, good, worked, failure: state, candidate }),
-    )
-  await block([])
+  const stable = await read()
+  const lease = await client.lease({ ttlSeconds: 600 })
+  const report = ({ id, state }, bakeLeftMs?) => {
+    const member = { health: 'ready', runs: [id], bakeLeftMs } as const
+    const text = encodeReport({ host: 'a', pid: 1, prefixes, running: state, member })
+    return client.put('live/a-1-0123abcd', text, { lease })
+  }
+  const record = (version?, stage?) => {
+    const trial = version && { id: version.id, version, stage, lost: 0, repeats: 0 }
+    return client.put(recordKey, encodeRecord({ prefixes, stable, trial, invited: [], wave: [] }))
+  }
+  await report(stable)
+  await record()
   await using visitor = await visitWithClock(browser, `${served.url}/#/keys/app/`)
-  const notice = visitor.page.getByRole('region', { name: 'Instances' }).getByRole('alert')
-  await passTimeUntil(notice.getByText('Possible causes'))
-  expect(await notice.textContent()).toContain(`a rejected the settings: ${markup}`)
-  expect(await notice.textContent()).toContain('metastore instances live/ --retry')
-  expect(await notice.getByRole('button').count()).toBe(0)
-  await block([rotated])
+  const { page } = visitor
+  const summary = page.getByRole('region', { name: 'Instances' })
+  const notice = summary.getByRole('alert')
+  await passTimeUntil(summary.getByText(`app/, ${hostile}: stable at revision ${stable.id}`))
+
+  const bad = await client.put('app/workers', 'four')
+  const tried = await read()
+  await record(tried, { name: 'baking' })
+  await report(tried, 45_000)
+  await passTimeUntil(summary.getByText(`trial of revision ${bad} baking, 45 s left`))
+  const failure = { reason: markup, instance: 'a-1-0123abcd' }
+  await report(stable)
+  await record(tried, { name: 'paused', failure })
+  await passTimeUntil(summary.getByText(/paused .*Failure: <img/))
+  expect(await notice.count()).toBe(0)
+
+  await record(tried, { name: 'halted', cause: 'failed', failure })
   await passTimeUntil(notice.getByRole('button', { name: `Undo revision ${bad}` }))
-  expect(await notice.textContent()).toContain(`Held up too: revision ${rotated.revision}`)
+  expect(await summary.textContent()).toContain('works with the stable values')
+  expect(await notice.textContent()).toContain(`halted. a failed with the settings: ${markup}`)
+  expect(await page.locator('img, b').count()).toBe(0)
+
+  await client.put(`${hostile}password`, 'new')
+  await record(await read(), { name: 'halted', cause: 'failed', failure })
+  await passTimeUntil(notice.getByText('Possible causes'))
+  expect(await notice.getByRole('button').count()).toBe(0)
 })
 
-test('a blocked rollout shows without any report', async () => {
+test('a halted rollout shows in the folder of the reports without any report', async () => {
   await using served = await serveKeys({})
   await using client = connect(served.url)
   const deploy = async (value) => {
-    const revision = await client.put('app/workers', value)
-    return stateOf({ revision, layers: [[{ modRevision: revision }]] })
+    const id = await client.put('app/workers', value)
+    return { id, state: stateOf({ revision: id, layers: [[{ modRevision: id }]] }) }
   }
-  const [good, state] = [await deploy('4'), await deploy('four')]
-  const candidate = { state, attempts: [], verdict: { kind: 'failed', reason: 'it exited' } }
-  const fleet = 'live/.rollout/0123456789abcdef/'
-  const record = encodeRecord({ prefixes: ['app/'], good, worked: [], candidate })
-  await client.put(`${fleet}record`, record)
-  const expectUndo = async (path) => {
-    await using visitor = await visitWithClock(browser, `${served.url}/#/keys/${path}`)
-    const notice = visitor.page.getByRole('region', { name: 'Instances' }).getByRole('alert')
-    await passTimeUntil(notice.getByRole('button', { name: `Undo revision ${state.revision}` }))
-    expect(await notice.textContent()).toContain('metastore instances live/ --retry')
-  }
-  await expectUndo('live/')
-  await client.put(`${fleet}verdict`, '{}', { lease: await client.lease({ ttlSeconds: 600 }) })
-  await expectUndo('app/workers')
+  const [stable, version] = [await deploy('4'), await deploy('four')]
+  const stage = { name: 'halted', cause: 'lost', failure: { reason: 'two were killed' } } as const
+  const trial = { id: version.id, version, stage, lost: 2, repeats: 0 }
+  const record = encodeRecord({ prefixes: ['app/'], stable, trial, invited: [], wave: [] })
+  await client.put(recordKey, record)
+  await using visitor = await visitWithClock(browser, `${served.url}/#/keys/live/`)
+  const summary = visitor.page.getByRole('region', { name: 'Instances' })
+  await passTimeUntil(summary.getByRole('button', { name: `Undo revision ${version.id}` }))
+  expect(await summary.textContent()).toMatch(/vanished.*two were killed.*instances live\/ --retry/)
 })
 
 test("a key's page counts only readable reports, and says when it may miss some", async () => {

@@ -15,8 +15,8 @@ const maxLeases = 1000
 const maxFolders = 50
 /** The server visits every lease for a search, so it is not repeated at each revision. */
 const searchIntervalMs = 15_000
-/** A report is named `HOST-PID-RANDOM`. A rollout's verdict key can outlive the reports. */
-const fleetKey = /\/([^/]*-\d+-[0-9a-f]{8}|\.rollout\/[0-9a-f]{16}\/verdict)$/
+/** A report is named `HOST-PID-RANDOM`. */
+const reportKey = /\/[^/]*-\d+-[0-9a-f]{8}$/
 
 export interface Followers {
   /** An instance is repeated if report folders are nested. */
@@ -62,7 +62,7 @@ class FollowerFinder {
         { limit: maxLeases },
       )
       const keys = leases.flatMap(({ keys = [] }) => keys.map(fromBase64))
-      const folders = [...new Set(keys.filter((key) => fleetKey.test(key)).map(reportFolderOf))]
+      const folders = [...new Set(keys.filter((key) => reportKey.test(key)).map(reportFolderOf))]
       const surveyOf = (folder: Bytes) =>
         [folder, this.#surveys.get(folder) ?? new LiveSurvey(this.#server, folder)] as const
       this.#surveys = new Map(folders.slice(0, maxFolders).map(surveyOf))

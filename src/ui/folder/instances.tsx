@@ -8,6 +8,7 @@ import { formatCount } from '../base/format.js'
 import { useRollback } from '../history/use-rollback.js'
 import type { Followers } from './followers.js'
 import { RejectionNotice } from './rejection-notice.js'
+import { RolloutLine } from './rollout-line.js'
 
 const tags: Readonly<Record<InstanceState, string>> = {
   current: 'tag strong',
@@ -36,7 +37,7 @@ export interface InstanceSummaryProps {
   readonly survey?: InstanceSurvey | undefined
 }
 
-/** Counts the instances by state, and says what they reject. */
+/** Counts the instances by state, and shows their rollouts and what they reject. */
 export function InstanceSummary({ followers, survey }: InstanceSummaryProps) {
   const { dialog, openUndo } = useRollback()
   const merged = mergedOf([...followers.surveys, ...(survey ? [survey] : [])])
@@ -72,7 +73,7 @@ interface StatesProps {
 }
 
 function States({ survey, onUndo }: StatesProps) {
-  const { instances, revision } = survey
+  const { instances, fleets, revision } = survey
   const having = (state: string) => instances.filter((instance) => instance.state === state)
   return (
     <section class="instances" aria-label="Instances">
@@ -86,6 +87,9 @@ function States({ survey, onUndo }: StatesProps) {
           )
         })}
       </div>
+      {fleets.map((fleet) => (
+        <RolloutLine key={fleet.key} fleet={fleet} />
+      ))}
       {instances.some(({ unreadable }) => unreadable.length > 0) && (
         <p class="quiet">Prefixes that you may not read are not checked.</p>
       )}

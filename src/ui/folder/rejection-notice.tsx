@@ -25,14 +25,19 @@ export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeP
   const { value: diagnosis, error } = useLoaded(
     () => diagnose({ ...rejected, folder: textOf(folder) ?? folder }, revision, pastOf(server)),
     [server],
-    JSON.stringify([record?.trial?.id, siblings.map(({ report }) => report.running?.revision)]),
+    JSON.stringify([
+      halt,
+      record?.trial?.id,
+      siblings.map(({ report }) => report.running?.revision),
+    ]),
   )
   const hosts = instances.map(({ report }) => report.host)
   const { culprit, suspects = [], heldUp = [] } = diagnosis ?? {}
   return (
     <p class="rejection" role="alert">
-      <bdi>{listOf(hosts.length > 0 ? hosts : ['The rollout'])}</bdi>
-      {' rejected '}
+      {halt !== undefined && <strong>{'The rollout has halted. '}</strong>}
+      <bdi>{hosts.length > 0 ? listOf(hosts) : 'The trial'}</bdi>
+      {halt === undefined ? ' rejected ' : ' failed with '}
       {rejection.key === undefined ? (
         'the settings'
       ) : (
@@ -59,7 +64,7 @@ export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeP
       {halt !== undefined && (
         <>
           <br />
-          {'The rollout is blocked. If the settings are not at fault, run '}
+          {'If the settings are not at fault, run '}
           <bdi class="mono">{`metastore instances ${shellWord(shown(folder))} --retry`}</bdi>
         </>
       )}

@@ -7,14 +7,13 @@ import { isServing } from './member-status.js'
 import {
   type Failure,
   isRunning,
+  maxRepeats,
   type RolloutRecord,
   type Stage,
   type Trial,
   type Version,
 } from './rollout-record.js'
 
-/** How often an inconclusive trial begins again. */
-export const maxRepeats = 3
 const maxLost = 2
 
 export interface StoredValues {

@@ -12,6 +12,9 @@ import { maxReasonBytes } from './member-status.js'
 /** `length` counts UTF-16 code units. `wave` also limits the invitations. */
 export const recordLimits = { length: 131_072, wave: 250 }
 
+/** How often an inconclusive trial begins again. */
+export const maxRepeats = 3
+
 /**
  * One set of values. It keeps its ID when the same values are written again. A record from another
  * cluster can name revisions of another history, so whoever reads the keys must compare their marks.

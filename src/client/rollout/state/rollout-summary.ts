@@ -1,8 +1,7 @@
 // Describes a fleet's rollout for `metastore instances` and the web UI. Also runs in the browser.
 
 import { type Fleet, reportFolderOf, type Standing } from './fleets.js'
-import { maxRepeats } from './reconcile.js'
-import type { HaltCause, Stage, Trial } from './rollout-record.js'
+import { type HaltCause, maxRepeats, type Stage, type Trial } from './rollout-record.js'
 
 /** Its prefixes and its `reason` are untrusted. */
 export interface RolloutSummary {
