@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import * as v from 'valibot'
 import { beforeAll, expect, test } from 'vitest'
 import { instancesCases, openFleet } from '../cli/commands/instances/instances-cases.js'
 import { startEtcd } from '../support/member-process.js'
@@ -33,4 +34,16 @@ test('undo says what to do instead, also through instances', async () => {
   expect((await run(words.replace('KEY', 'app/x'))).out.trim()).toBe('good')
   await runLine('import - --prefix app/', { ETCDCTL_ENDPOINTS: endpoint }, '{"x":"good"}')
   expect((await run('instances live')).out).not.toContain('rejecting')
+})
+
+test('import --wait returns once a change is stable', async () => {
+  const { client } = await openFleet(endpoint)
+  await client.put('app/x', '1')
+  const options = { report: 'live/', rolling: { bakeTimeMs: 100, ready: () => true } }
+  await using config = await client.config('app/', v.object({ x: v.number() }), options)
+  const deploy = (text) =>
+    runLine('import - --prefix app/ --wait live/', { ETCDCTL_ENDPOINTS: endpoint }, text)
+  await expect.poll(() => client.list('live/.rollout/')).toHaveLength(1)
+  expect([(await deploy('{"x":2}')).code, config.value.x]).toEqual([0, 2])
+  expect([(await deploy('{"x":"two"}')).code, config.value.x]).toEqual([1, 2])
 })

@@ -132,3 +132,13 @@ export const requiredFlag = repeatable(
     'A prefix that must have keys, so that the others may be empty; repeatable, or false for none (default: every prefix)',
   ),
 )
+
+/** The companions of `--wait`. */
+export const waitFlags = [
+  flag('--expect <count>', 'With --wait, require at least this many instances (default: 1)'),
+  flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 5m)'),
+  flag(
+    '--undo-on-reject',
+    'With --wait, undo a rejected change if it is certainly the cause, and still exit with code 1',
+  ),
+]

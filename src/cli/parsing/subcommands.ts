@@ -10,6 +10,7 @@ import {
   keepAccessFlag,
   type Parsed,
   resultJsonFlag,
+  waitFlags,
 } from './command-definition.js'
 import { copyCommands } from './copy-definitions.js'
 import { flag, withChoices } from './flag.js'
@@ -209,12 +210,7 @@ const instances = {
       'Wait until the change is stable and all instances are current; exit with code 1 as soon as one ' +
         'rejects it or its trial halts',
     ),
-    flag('--expect <count>', 'With --wait, require at least this many instances (default: 1)'),
-    flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 5m)'),
-    flag(
-      '--undo-on-reject',
-      'With --wait, undo a rejected change if it is certainly the cause, and still exit with code 1',
-    ),
+    ...waitFlags,
     flag(
       '--retry',
       'First begin a halted or paused trial again; needs write access to .rollout/ under the report prefix',

@@ -14,6 +14,7 @@ import {
   resultJsonFlag,
   showSecretsFlag,
   typedFlag,
+  waitFlags,
 } from './command-definition.js'
 import { flag, withChoices } from './flag.js'
 
@@ -96,6 +97,11 @@ export const transferCommands = [
       flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
       flag('--no-atomic', 'Change or delete keys in several revisions if one cannot hold them all'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
+      flag(
+        '--wait <prefix>',
+        'Then wait until the change is stable on the instances that report under this prefix; exit with code 1 if it fails, or if none follows the keys',
+      ),
+      ...waitFlags,
       resultJsonFlag,
       showSecretsFlag,
       maskSecretsFlag,

@@ -37,6 +37,8 @@ export interface InstancesResult {
   /** For stderr. */
   readonly problems: readonly string[]
   readonly exitCode: number
+  /** The new revision, by the revision that it has undone. */
+  readonly undone?: ReadonlyMap<number, number> | undefined
 }
 
 /** @throws if the reports cannot be read, or a retry or a promotion fails */
@@ -84,5 +86,6 @@ export async function checkInstances(
       failure ?? [],
     ].flat(),
     exitCode: failure === undefined ? 0 : 1,
+    undone: undone?.revisions,
   }
 }

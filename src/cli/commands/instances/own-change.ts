@@ -15,6 +15,8 @@ export interface Change {
   readonly revision: number
   /** The stored prefix that was written. */
   readonly prefix: string
+  /** The values were already stored at `revision`, which is not the deploy's own. */
+  readonly wroteNothing?: boolean | undefined
 }
 
 /** Leaves out the instances and fleets that follow no key under the change's prefix. */
@@ -51,7 +53,7 @@ export interface Fate {
 /** Reads the change at once, before a compaction can remove it. The result tells its fate at a later revision. */
 export async function trackChange(
   read: ReadPast,
-  { revision, prefix }: Change,
+  { revision, prefix, wroteNothing }: Change,
 ): Promise<(now: number) => Promise<Fate>> {
   const valuesAt = async (at: number) => {
     const entries = at < 1 ? [] : await read({ prefix, exact: false }, at)
@@ -66,11 +68,17 @@ export async function trackChange(
     if (after === undefined || now === undefined) return unchecked
     const keys = [...new Set([...after.keys(), ...now.keys()])]
     const replaced = keys.filter((key) => now.get(key) !== after.get(key))
+    const names = (list: readonly string[]) =>
+      listOf(list.map((key) => quote(decodeUtf8(key) ?? key)))
+    // An earlier run of the same deploy may have undone its change.
+    if (wroteNothing && replaced.length > 0) {
+      return {
+        failure: `${names(replaced)} changed during the wait; find out why before you deploy again`,
+      }
+    }
     if (before === undefined) return replaced.length > 0 ? unchecked : {}
     const own = replaced.filter((key) => before.get(key) !== after.get(key))
     const undone = own.filter((key) => before.get(key) === now.get(key))
-    const names = (list: readonly string[]) =>
-      listOf(list.map((key) => quote(decodeUtf8(key) ?? key)))
     if (undone.length > 0) {
       return {
         failure: `revision ${revision} was undone during the wait, for ${names(undone)}; find out why before you deploy it again`,

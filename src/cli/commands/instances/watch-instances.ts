@@ -89,7 +89,8 @@ function judgeOf(
   let isFollowed = false
   return async (all) => {
     const survey = change ? followersOf(all, change) : all
-    isFollowed ||= survey.instances.length > 0
+    // A record stands for a fleet that is down, which the change may repair.
+    isFollowed ||= survey.instances.length > 0 || survey.fleets.length > 0
     if (change && !isFollowed && all.instances.length > 0) {
       const failure = unfollowedProblem(all, change, prefix)
       return { survey: all, disappeared: [], failure, isOver: true }

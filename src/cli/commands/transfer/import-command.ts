@@ -47,6 +47,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
 import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
+import { ImportWait } from './import-wait.js'
 import { type CheckedEntry, schemaProblems } from './schema-check.js'
 
 const formats = Object.keys(formatNames).join('|')
@@ -67,8 +68,7 @@ export async function runImport(
   try {
     const file = await run.readFile()
     const schema = await run.readSchema()
-    const changes = await withStore(command, process, (store) => run.load(file, schema, store))
-    return changes > 0 && command.flags['exit-code'] ? driftExitCode : 0
+    return await withStore(command, process, (store) => run.load(file, schema, store))
   } catch (error) {
     if (error instanceof ImportError) {
       throw new Error(`${run.source}: ${error.message}${error.option ? hints[error.option] : ''}`)
@@ -88,6 +88,7 @@ class ImportRun {
   readonly #secrets: SecretScreen
   readonly #limits: TransactionLimits
   readonly #reason: string | undefined
+  readonly #wait: ImportWait | undefined
 
   constructor(command: Subcommand<'import'>, process: CommandProcess) {
     this.progress = new ProgressLine(process.stderr)
@@ -95,6 +96,7 @@ class ImportRun {
     this.#flags = command.flags
     this.#reason = reasonOf(command)
     this.#process = process
+    this.#wait = ImportWait.of(command, process)
     this.#secrets = new SecretScreen(command.flags, process)
     this.#limits = {
       maxOperations: this.#positive('max-txn-ops', defaultTransactionLimits.maxOperations),
@@ -152,7 +154,7 @@ class ImportRun {
     })
   }
 
-  /** Returns the number of changes. */
+  /** Returns the exit code. */
   async load(
     file: ImportFile,
     schema: ValidateFunction | undefined,
@@ -185,21 +187,35 @@ class ImportRun {
     })
     for (const warning of warnings) this.#warn(`warning: ${warning}`)
     const atomicLimits = await this.#atomicLimits(transfer, plan, prefix)
+    await this.#wait?.check(store, file, plan)
+    if (this.#flags['dry-run']) {
+      await this.#print(plan, undefined)
+      return changes.length > 0 && this.#flags['exit-code'] ? driftExitCode : 0
+    }
+    const signal = stopSignal(this.#process)
     let written: number | undefined
-    if (!this.#flags['dry-run'] && changes.length > 0) {
+    if (changes.length > 0) {
       written = await applyImport(store, plan, {
         limits,
         atomicLimits,
         pruned: prune && prefix !== undefined ? { prefix, revision } : undefined,
         validated: schema && { prefix: prefix ?? '', revision, kept },
         reason: this.#reason,
-        signal: stopSignal(this.#process),
+        signal,
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })
       if (schema) await validateWritten(schema, store, plan, prefix ?? '', written)
     }
-    await this.#print(plan, written)
-    return changes.length
+    // JSON is one document, so it comes after the wait.
+    if (!this.#wait || !this.#flags.json) await this.#print(plan, written)
+    if (!this.#wait) return 0
+    this.progress.clear()
+    const waited = await this.#wait.run(store, { file, plan, readAt: revision, written }, signal)
+    if (this.#flags.json) await this.#print(plan, written, waited.json)
+    else for (const line of waited.lines) printLine(this.#process.stdout, line)
+    await drained(this.#process.stdout)
+    for (const problem of waited.problems) this.#warn(problem)
+    return waited.exitCode
   }
 
   /** Returns the limits of `Keys.Import` if the plan needs it and fits. */
@@ -244,7 +260,7 @@ class ImportRun {
     throw new ImportError(lines.join('\n'))
   }
 
-  async #print(plan: ImportPlan, written: number | undefined): Promise<void> {
+  async #print(plan: ImportPlan, written: number | undefined, wait?: object): Promise<void> {
     const { stdout } = this.#process
     const { changes } = plan
     const dryRun = this.#flags['dry-run']
@@ -258,6 +274,7 @@ class ImportRun {
         dryRun,
         revision: written,
         ...(skipped.length > 0 && { skipped }),
+        wait,
       }
       // Only a dry run shows values, as in the text form: they may be secrets.
       if (dryRun) return printJsonWithChanges(result, changes, this.#secrets, this.#process)
