@@ -4,6 +4,7 @@ defaults:
   currency: EUR
   discountPercent: 0
   invoiceIntervalSeconds: 60
+  locale: en-IE
 
 # Each environment overrides the defaults. Try a value in staging, then move it.
 staging:

@@ -143,11 +143,24 @@ describe('in production', () => {
   })
 
   test('an unchanged deploy changes nothing', async () => {
-    expect(await succeeds(shop.run(shop.readme.deploy))).toContain('5 unchanged')
+    expect(await succeeds(shop.run(shop.readme.deploy))).toContain('6 unchanged')
     expect(allTerms()).toEqual([{ from: expect.any(Number), to: Infinity }])
   })
 
   test('a good change has arrived when the deploy returns', () => deployDiscount(10))
+
+  test('a change that fails its trial reaches one instance, and the deploy undoes it', async () => {
+    const settings = readFileSync(at('settings.yaml'), 'utf8')
+    onTestFinished(() => writeFileSync(at('settings.yaml'), settings))
+    writeFileSync(at('settings.yaml'), settings.replace('en-IE', 'en_IE'))
+    const { code, output } = await shop.run(shop.readme.deploy)
+    expect(code, output).toBe(1)
+    expect(output).toContain('a change listener failed')
+    await using client = connectAs('admin')
+    expect(await client.get('shop/settings/defaults/locale'), output).toBe('en-IE')
+    expect(instances().filter((each) => each.output.includes('RangeError'))).toHaveLength(1)
+    for (const each of instances()) expect((await each.get('/quote')).price).toBe('€90.00')
+  })
 
   test('a bad file is not imported', async () => {
     edit('discountPercent', 99)

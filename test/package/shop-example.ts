@@ -27,7 +27,7 @@ export async function installShop() {
     PATH: [bin, userEnvironment().PATH].join(delimiter),
     CLUSTER: cluster,
     PORT: '0',
-    MIN_READY_MS: '0',
+    BAKE_TIME_MS: '100',
     NO_COLOR: '1',
   }
   const inShell = (script: string) => ({

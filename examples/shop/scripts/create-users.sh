@@ -2,7 +2,7 @@
 # Creates the users, each with only the permissions that it needs. Run it as an administrator.
 set -eu
 
-# It writes .rollout/ only to retry a blocked rollout.
+# It writes .rollout/ only to retry or promote a halted change.
 metastore user add shop-deploy --cert-only --write shop/settings/ --read shop/instances/ \
   --write shop/instances/staging/.rollout/ --write shop/instances/production/.rollout/
 

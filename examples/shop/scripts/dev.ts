@@ -13,7 +13,7 @@ for (const name of Object.keys(process.env)) {
 }
 process.env.ETCDCTL_ENDPOINTS = String(server.endpoints)
 process.env.SHOP_ENV = 'staging'
-process.env.MIN_READY_MS = '0'
+process.env.BAKE_TIME_MS = '100'
 
 await promisify(execFile)('sh', ['scripts/deploy.sh', '--no-wait'])
 console.log(`To deploy settings.yaml again: ETCDCTL_ENDPOINTS=${server.endpoints} npm run deploy`)

@@ -10,7 +10,7 @@ const variables = z
     HOST: z.string().default('127.0.0.1'),
     PORT: z.coerce.number().default(8080),
     CACHE_DIRECTORY: z.string().optional(),
-    MIN_READY_MS: z.coerce.number().default(10_000),
+    BAKE_TIME_MS: z.coerce.number().optional(),
   })
   .parse(process.env)
 
@@ -23,7 +23,7 @@ await runShop(client, {
   host: variables.HOST,
   port: variables.PORT,
   cacheDirectory: variables.CACHE_DIRECTORY,
-  minReadyMs: variables.MIN_READY_MS,
+  bakeTimeMs: variables.BAKE_TIME_MS,
   log,
   signal: shutdown.signal,
   onListening: (url) => log('listening', { url }),

@@ -5,6 +5,7 @@ export const Settings = z.object({
   currency: z.enum(['EUR', 'USD']),
   discountPercent: z.int().min(0).max(50),
   invoiceIntervalSeconds: z.int().min(1).max(86_400),
+  locale: z.string(),
 })
 export type Settings = z.infer<typeof Settings>
 

@@ -14,10 +14,10 @@ export interface ShopOptions {
   /** The address to listen on, which callers must be able to reach. */
   host: string
   port: number
-  /** Keeps the last good settings and secrets, for a start during an outage. */
+  /** Keeps the stable settings and secrets, for a start during an outage. */
   cacheDirectory?: string
-  /** How long this instance must stay healthy with a change before the next ones get it. */
-  minReadyMs?: number
+  /** How long the first instance must stay healthy with a change before the others get it. */
+  bakeTimeMs?: number
   log: Log
   /** Aborting shuts the service down. */
   signal: AbortSignal
@@ -26,7 +26,7 @@ export interface ShopOptions {
 
 /** Runs the service until `signal` aborts. Rejects if it cannot start, or a background task fails. */
 export async function runShop(client: Client, options: ShopOptions): Promise<void> {
-  const { environment, host, port, cacheDirectory, minReadyMs, log } = options
+  const { environment, host, port, cacheDirectory, bakeTimeMs, log } = options
   const keys = keysOf(environment)
   let url = ''
   const ready = async (_: unknown, signal: AbortSignal) =>
@@ -36,7 +36,7 @@ export async function runShop(client: Client, options: ShopOptions): Promise<voi
     // An environment may have no overrides.
     required: [keys.settings[0], keys.secrets],
     report: keys.instances,
-    rolling: { minReadyMs, ready },
+    rolling: { bakeTimeMs, ready },
     cacheFile: cacheDirectory && join(cacheDirectory, 'settings.cache'),
     onError: (error) => log('settings not updated', { error: String(error) }),
   })

@@ -9,6 +9,7 @@ const server = await Metastore.create({
     'shop/settings/defaults/currency': 'EUR',
     'shop/settings/defaults/discountPercent': 0,
     'shop/settings/defaults/invoiceIntervalSeconds': 60,
+    'shop/settings/defaults/locale': 'en-IE',
     'shop/settings/staging/discountPercent': 20,
     'shop/secrets/staging/signingKey': 'the-key-for-staging',
     'shop/secrets/production/signingKey': 'the-key-for-production',
@@ -22,10 +23,10 @@ afterAll(() => server.close())
 
 async function startShop(environment: Environment = 'production') {
   const shutdown = new AbortController()
-  const options = { environment, host: '127.0.0.1', port: 0, log() {}, signal: shutdown.signal }
+  const options = { environment, host: '127.0.0.1', port: 0, bakeTimeMs: 100, log() {} }
   let running: Promise<void>
   const url = await new Promise<string>((onListening, reject) => {
-    running = runShop(client, { ...options, onListening })
+    running = runShop(client, { ...options, signal: shutdown.signal, onListening })
     running.catch(reject)
   })
   async function stop() {
@@ -38,7 +39,7 @@ async function startShop(environment: Environment = 'production') {
 
 test('an environment overrides the defaults', async () => {
   const [staging, production] = [await startShop('staging'), await startShop('production')]
-  expect(await staging.get('/quote')).toMatchObject({ cents: 8000, currency: 'EUR' })
+  expect(await staging.get('/quote')).toMatchObject({ cents: 8000, price: '€80.00' })
   expect(await production.get('/quote')).toMatchObject({ cents: 10_000, currency: 'EUR' })
 })
 
