@@ -4,14 +4,15 @@ import { changeRevisionOf, unusableValuesWarning } from '../config/change-revisi
 import type { LivePrefixes } from '../config/live-prefixes.js'
 import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import { Checkup, type HealthRules } from './checkup.js'
+import { ControlRun } from './control-run.js'
 import { decideStart, type Knowledge } from './first-values.js'
 import type { FleetOptions } from './fleet-keys.js'
 import { FleetLink } from './fleet-link.js'
 import { loneFleetCheck } from './lone-fleet.js'
 import type { Probe } from './readiness.js'
 import type { Departure, Reporter } from './reporter.js'
-import { isServing, type MemberFailure, type MemberStatus } from './state/member-status.js'
-import { isRunning, targetOf } from './state/rollout-record.js'
+import { isServing, type MemberStatus } from './state/member-status.js'
+import { isRunning, type RolloutRecord } from './state/rollout-record.js'
 import { type Choice, choiceOf, type RecordView } from './versions.js'
 
 /** How long a start waits for the record, and for an admission if a change is pending. */
@@ -41,9 +42,14 @@ interface Run<Values> {
   /** It has replaced a program that was running. */
   readonly isSwitch: boolean
   /** As of the last update. */
-  wasServing: boolean
-  wasDown: boolean
+  seen: 'starting' | 'serving' | 'down'
 }
+
+type Presence =
+  | { readonly kind: 'present' }
+  /** The process has run out of work, and exits unless it gets more. */
+  | { readonly kind: 'idle' }
+  | { readonly kind: 'stopping'; readonly departure: Departure }
 
 /**
  * One instance's part in its fleet. It starts with the stable values, switches when it is admitted,
@@ -52,6 +58,7 @@ interface Run<Values> {
 export class Follower<Values> {
   readonly #options: FollowerOptions<Values>
   readonly #link: FleetLink<Values>
+  readonly #control = new ControlRun()
   readonly #checkFleets: () => void
   /** Aborts once the first values are chosen. */
   readonly #chosen = new CancelSource()
@@ -61,15 +68,10 @@ export class Follower<Values> {
   #knowledge: Knowledge<Values> = { kind: 'unread' }
   #isOverdue = false
   #run: Run<Values> | undefined
-  /** How long the last start with the stable values took. */
-  #usualMs: number | undefined
+  /** The invitation that this instance has accepted. */
   #accepts: number | undefined
-  #failure: MemberFailure | undefined
-  /** Set from a failure in a trial until the stable values have passed or failed. */
-  #isChecking = false
   #recoveredIn: number | undefined
-  #presence: 'present' | 'idle' | 'stopping' = 'present'
-  #departure: Departure = 'announce'
+  #presence: Presence = { kind: 'present' }
   #closing: Promise<void> | undefined
 
   constructor(options: FollowerOptions<Values>) {
@@ -131,14 +133,13 @@ export class Follower<Values> {
 
   /** The program has started with the values that were last chosen. */
   started(): void {
-    if (this.#presence === 'stopping') return
-    this.#run?.checkup.start(this.#isChecking ? this.#usualMs : undefined)
+    this.#active?.checkup.start(this.#control.expectedMs)
   }
 
   /** The program has failed. Returns the values to start it with, if there are better ones. */
   failed(reason: string): Choice<Values> | undefined {
-    const run = this.#run
-    if (run === undefined || this.#presence === 'stopping') return undefined
+    const run = this.#active
+    if (run === undefined) return undefined
     run.checkup.fail(reason)
     const next = this.#leave(run, reason)
     this.#update()
@@ -147,8 +148,8 @@ export class Follower<Values> {
 
   /** The process is exiting after a failure, and so cannot return. In a trial, it counts as lost. */
   crashed(reason: string): void {
-    const run = this.#run
-    if (run === undefined || this.#presence === 'stopping') return
+    const run = this.#active
+    if (run === undefined) return
     run.checkup.fail(reason)
     this.#observe(run)
     void this.close()
@@ -168,8 +169,8 @@ export class Follower<Values> {
 
   /** The process is about to exit. Resolves once the fleet knows, or it has taken too long. */
   async idle(): Promise<void> {
-    if (this.#presence !== 'present') return
-    this.#presence = 'idle'
+    if (this.#presence.kind !== 'present') return
+    this.#presence = { kind: 'idle' }
     this.#update()
     if (this.#view?.record.trial === undefined) return
     await this.#options.reporter.flushed()
@@ -178,8 +179,8 @@ export class Follower<Values> {
 
   /** The process has not exited after all. */
   resume(): void {
-    if (this.#presence !== 'idle') return
-    this.#presence = 'present'
+    if (this.#presence.kind !== 'idle') return
+    this.#presence = { kind: 'present' }
     this.#update()
   }
 
@@ -188,19 +189,11 @@ export class Follower<Values> {
    * @param isBlameless says that an unhealthy program is no sign of bad values
    */
   stop(isBlameless = false): void {
-    if (this.#presence === 'stopping') return
-    const run = this.#run
-    const record = this.#view?.record
-    this.#presence = 'stopping'
+    if (this.#presence.kind === 'stopping') return
+    this.#presence = { kind: 'stopping', departure: this.#departureOf(isBlameless) }
     this.#accepts = undefined
     this.#chosen.abort(undefined)
-    run?.checkup.end()
-    // A liveness probe may be the cause, so the coordinator must count such an instance as lost.
-    const isSuspect = run && this.#isOnTrial(run) && !run.checkup.isHealthy && !isBlameless
-    const matters =
-      record?.trial !== undefined || record?.wave.includes(this.#options.reporter.name)
-    if (isSuspect && this.#failure?.trial !== record?.trial?.id) this.#departure = 'expire'
-    else if (matters) this.#departure = 'linger'
+    this.#run?.checkup.end()
     if (this.#live !== undefined) this.#publish()
   }
 
@@ -208,12 +201,27 @@ export class Follower<Values> {
   close(): Promise<void> {
     this.stop()
     this.#link.close()
+    const presence = this.#presence
+    invariant(presence.kind === 'stopping', 'an instance must stop before it leaves')
     const leave = async (): Promise<void> => {
-      await this.#options.reporter.close(this.#departure)
+      await this.#options.reporter.close(presence.departure)
       if (this.#view?.record.trial !== undefined) await this.#link.finish()
     }
     this.#closing ??= leave()
     return this.#closing
+  }
+
+  #departureOf(isBlameless: boolean): Departure {
+    const [run, record] = [this.#run, this.#view?.record]
+    // A liveness probe may be the cause, so the coordinator must count such an instance as lost.
+    const isSuspect = run && this.#isOnTrial(run) && !run.checkup.isHealthy && !isBlameless
+    if (isSuspect && !this.#control.failureIn(record?.trial)) return 'expire'
+    return record && (record.trial || this.#isAdmitted(record)) ? 'linger' : 'announce'
+  }
+
+  /** The program's run, unless the instance is stopping. */
+  get #active(): Run<Values> | undefined {
+    return this.#presence.kind === 'stopping' ? undefined : this.#run
   }
 
   get #view(): RecordView<Values> | undefined {
@@ -241,73 +249,60 @@ export class Follower<Values> {
 
   /** Acts on the record and the program's health, and reports the result. */
   #update(): void {
-    if (this.#live === undefined || this.#presence === 'stopping') return
+    if (this.#live === undefined || this.#presence.kind === 'stopping') return
     const view = this.#view
     if (this.#run !== undefined) this.#observe(this.#run)
-    if (view !== undefined && this.#presence === 'present') this.#obey(view)
+    if (view !== undefined && this.#presence.kind === 'present') this.#obey(view)
     if (!this.#chosen.aborted) this.#chooseFirst(this.#live)
     this.#publish()
   }
 
   #observe(run: Run<Values>): void {
     const { reporter, blamesProbe } = this.#options
-    const { checkup, choice } = run
-    const trial = this.#view?.record.trial
-    const [serves, problem] = [isServing(checkup), checkup.problem]
-    if (problem !== undefined && !run.wasDown) {
+    const { checkup, choice, seen } = run
+    const { problem } = checkup
+    if (problem !== undefined && seen !== 'down') {
       if (blamesProbe?.()) return
       // It reaches the report only if these are the stored values, as after a first start.
-      if (!this.#isOnTrial(run) && !run.wasServing)
+      if (seen === 'starting' && !this.#isOnTrial(run))
         reporter.fail(choice.snapshot, { reason: problem })
+      run.seen = 'down'
     }
-    if (this.#failure && this.#isChecking && (serves || checkup.isSlow || problem !== undefined)) {
-      this.#failure = { ...this.#failure, stableFailsToo: !serves }
-      this.#isChecking = false
-    }
-    if (serves && !run.wasServing) {
-      const hasFailed = trial && (!isRunning(trial) || this.#failure?.trial === trial.id)
-      if (hasFailed) this.#recoveredIn = trial.id
-      if (this.#isStable(run)) this.#usualMs = checkup.startMs
-      // In an outage, the request would keep a finished job alive.
-      if (this.#view !== undefined) this.#checkFleets()
-    }
-    run.wasServing = serves
-    run.wasDown = problem !== undefined
+    if (this.#isStable(run)) this.#control.observe(checkup)
+    else this.#control.end(false)
+    if (!isServing(checkup) || seen === 'serving') return
+    run.seen = 'serving'
+    const trial = this.#view?.record.trial
+    if (trial && (!isRunning(trial) || this.#control.failureIn(trial))) this.#recoveredIn = trial.id
+    // In an outage, the request would keep a finished job alive.
+    if (this.#view !== undefined) this.#checkFleets()
   }
 
+  /** Answers an invitation, and switches values if the record admits this instance. */
   #obey(view: RecordView<Values>): void {
-    const { reporter, replace, report } = this.#options
+    const { reporter, replace } = this.#options
     const { record } = view
-    const known = isRunning(record.trial) ? view.trial : view.stable
-    const target = choiceOf(known)
+    const trial = isRunning(record.trial) ? record.trial : undefined
+    const known = trial ? view.trial : view.stable
     const invitation = record.invited.find(({ instance }) => instance === reporter.name)
-    const isAdmitted = record.wave.includes(reporter.name)
-    const mayTake = this.#failure === undefined || this.#failure.trial !== record.trial?.id
-    const switches = isAdmitted && this.#accepts !== undefined
-    // While the trial runs, an instance that has failed in it waits for the coordinator to notice.
-    const isWilling = target !== undefined && (mayTake || !isRunning(record.trial))
-    this.#accepts = isWilling ? invitation?.id : undefined
-    if (
-      invitation &&
-      record.trial &&
-      isRunning(record.trial) &&
-      known?.kind === 'invalid' &&
-      mayTake
-    ) {
+    if (trial && invitation && known?.kind === 'invalid' && !this.#control.failureIn(trial)) {
       const reason = 'the values are not valid for this instance; see its log'
-      this.#failure = { trial: record.trial.id, reason, stableFailsToo: false }
+      this.#control.skip({ trial: trial.id, reason, stableFailsToo: false })
     }
+    // An instance that has failed in the trial waits for the coordinator to notice.
+    const target = this.#control.failureIn(trial) ? undefined : choiceOf(known)
+    const hasAccepted = this.#accepts !== undefined
+    this.#accepts = target && invitation?.id
+    if (!this.#isAdmitted(record)) return
     const run = this.#run
-    if (switches && isWilling && !(run && this.#has(run, target))) {
-      const revision = changeRevisionOf(target.snapshot)
-      report(
-        targetOf(record) === record.stable
-          ? `taking the stable values, of revision ${revision}`
-          : `trying revision ${revision}`,
+    if (hasAccepted && target && !(run && this.#has(run, target))) {
+      const revision = `revision ${changeRevisionOf(target.snapshot)}`
+      this.#options.report(
+        trial ? `trying ${revision}` : `taking the stable values, of ${revision}`,
       )
-      this.#begin(target, run !== undefined)
+      this.#begin(target)
       if (run !== undefined) replace(target)
-    } else if (isAdmitted && run?.checkup.problem !== undefined && !this.#isStable(run)) {
+    } else if (run?.checkup.problem !== undefined) {
       const next = this.#leave(run, run.checkup.problem)
       if (next !== undefined) replace(next)
     }
@@ -327,7 +322,7 @@ export class Follower<Values> {
     if (!hasSameContents(choice.snapshot, offered.snapshot)) {
       report(`starting with the stable values, of revision ${changeRevisionOf(choice.snapshot)}`)
     }
-    this.#begin(choice, false)
+    this.#begin(choice)
   }
 
   /** Gives up the values of a run that has failed, and returns the stable ones unless it had those. */
@@ -336,19 +331,20 @@ export class Follower<Values> {
     const { stable } = this
     const trial = this.#view?.record.trial
     const revision = changeRevisionOf(run.choice.snapshot)
-    const isNews = trial && isRunning(trial) && this.#failure?.trial !== trial.id
-    if (isNews && this.#isOnTrial(run)) {
-      this.#failure = { trial: trial.id, reason, stableFailsToo: stable === undefined }
-      this.#isChecking = stable !== undefined
+    if (trial && isRunning(trial) && this.#isOnTrial(run) && !this.#control.failureIn(trial)) {
+      if (stable === undefined)
+        this.#control.skip({ trial: trial.id, reason, stableFailsToo: true })
+      else this.#control.begin(trial.id, reason)
     }
     if (stable === undefined || this.#has(run, stable)) return undefined
     report(`revision ${revision} has failed: ${reason}`)
     report(`returning to the stable values, of revision ${changeRevisionOf(stable.snapshot)}`)
-    this.#begin(stable, true)
+    this.#begin(stable)
     return stable
   }
 
-  #begin(choice: Choice<Values>, isSwitch: boolean): void {
+  #begin(choice: Choice<Values>): void {
+    invariant(this.#presence.kind !== 'stopping', 'a stopping instance must not start a program')
     const { probe } = this.#options
     this.#run?.checkup.end()
     const checkup = new Checkup({
@@ -360,9 +356,13 @@ export class Follower<Values> {
       },
       onChange: () => this.#update(),
     })
-    const run: Run<Values> = { choice, checkup, isSwitch, wasServing: false, wasDown: false }
+    const run: Run<Values> = {
+      choice,
+      checkup,
+      isSwitch: this.#run !== undefined,
+      seen: 'starting',
+    }
     this.#run = run
-    this.#isChecking &&= this.#isStable(run)
     this.#chosen.abort(undefined)
   }
 
@@ -371,12 +371,12 @@ export class Follower<Values> {
     const [run, view] = [this.#run, this.#view]
     if (run && isServing(run.checkup)) reporter.run(this.#snapshotOf(run))
     else reporter.stop()
-    reporter.setMember(this.#statusOf(run, view), this.#presence === 'idle')
-    const { id, stage } = view?.record.trial ?? {}
-    const own = this.#failure?.trial === id ? this.#failure : undefined
-    const { reason } = stage?.name === 'halted' ? stage.failure : (own ?? {})
+    reporter.setMember(this.#statusOf(run, view), this.#presence.kind === 'idle')
+    const trial = view?.record.trial
+    const failure =
+      trial?.stage.name === 'halted' ? trial.stage.failure : this.#control.failureIn(trial)
     const snapshot = view?.trial?.snapshot
-    onRejection?.(snapshot && reason !== undefined ? { snapshot, reason } : undefined)
+    onRejection?.(snapshot && failure && { snapshot, reason: failure.reason })
   }
 
   #statusOf(run: Run<Values> | undefined, view: RecordView<Values> | undefined): MemberStatus {
@@ -393,7 +393,7 @@ export class Follower<Values> {
       runs,
       accepts: this.#accepts,
       refuses: view?.stable.kind === 'usable' ? undefined : stable?.id,
-      failure: this.#failure,
+      failure: this.#control.failure,
       recoveredIn: this.#recoveredIn,
       bakeLeftMs: leftMs && Math.ceil(leftMs / bakeStepMs) * bakeStepMs,
     }
@@ -409,6 +409,10 @@ export class Follower<Values> {
   #has({ choice }: Run<Values>, other: Choice<Values> | undefined): boolean {
     if (other === undefined) return false
     return choice.values === other.values || this.#options.isSame(choice.values, other.values)
+  }
+
+  #isAdmitted({ wave }: RolloutRecord): boolean {
+    return wave.includes(this.#options.reporter.name)
   }
 
   #isStable(run: Run<Values>): boolean {

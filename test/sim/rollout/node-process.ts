@@ -1,5 +1,4 @@
 import type { Clock } from '../../../src/base/time/clock.js'
-import { ProcessRef } from '../../../src/base/time/process-ref.js'
 import { Config, type ConfigOptions } from '../../../src/client/config/config.js'
 import type { ConfigHost } from '../../../src/client/config/config-host.js'
 import type { CacheStorage } from '../../../src/client/config/snapshot-cache.js'
@@ -15,6 +14,9 @@ interface Machine {
   warn(message: string): void
 }
 
+/** The real one would keep the simulator alive after a simulated kill. */
+const processRef = { during: <T>(work: T) => work, ref() {}, unref() {} }
+
 const anything = { '~standard': { version: 1, vendor: 'sim', validate: (value) => ({ value }) } }
 
 /** Runs the real `client.config` in a simulated process. */
@@ -27,7 +29,7 @@ export class NodeProcess implements ConfigHost {
 
   config(calls: Connection, prefixes: string[], options: ConfigOptions, schema = anything) {
     const { clock, cache } = this.machine
-    const connection = { calls, clock, processRef: new ProcessRef() }
+    const connection = { calls, clock, processRef }
     const context = new ClientContext(connection as unknown as ClientConnection, textValues)
     return Config.open(context, prefixes, schema, { cacheFile: cache?.path, ...options }, this)
   }

@@ -66,7 +66,9 @@ export class Operator {
     if (ledger.violations.size > 0) return
     // A program that could not start with the stable values fails a wait until its last report expires.
     const isFailure = ({ toMs, runs, reports }: Life) =>
-      toMs < Infinity && reports.at(-1)?.toMs === Infinity && runs.some((run) => !ledger.hasWorked(run))
+      toMs < Infinity &&
+      reports.at(-1)?.toMs === Infinity &&
+      runs.some((run) => !ledger.hasWorked(run))
     await fleet.until(() => ![...ledger.lives.values()].some(isFailure), 60_000)
     const { exitCode, text } = await clock.complete(this.wait(50_000))
     if (exitCode !== 0) return ledger.violate('liveness, the last wait fails', text)
