@@ -31,7 +31,6 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   'cli/commands/transfer/reload-marker.ts': ['1 rm', 'Its own empty marker, after the reload'],
   'cli/compile-cache.ts': ['1 rmSync', "Node's compiled code and our markers, in a private cache"],
   'cli/serve/rotating-log.ts': ['1 renameSync', 'log rotation'],
-  'client/config/crash-note.ts': ['1 remove, 1 rm', 'a note that it has read, or an empty file'],
   'consensus/driver/snapshots/snapshot-store.ts': [
     '5 remove, 1 rename',
     'temporary files, and snapshots that a newer durable one supersedes',

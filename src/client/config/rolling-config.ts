@@ -152,8 +152,10 @@ export class RollingConfig<Values, Value> {
 
   #exit(code: number): void {
     if (stopCodes.includes(code)) return
-    if (code === 0 && this.follower.mayFinish) this.follower.finished()
-    else this.follower.crashed(`the process exited with code ${code}`)
+    if (code !== 0 || !this.follower.mayFinish)
+      this.follower.crashed(`the process exited with code ${code}`)
+    // A job may have done its work with the object that it started with.
+    else if (this.#changes === 1) this.follower.finished()
   }
 
   #note(rejection: { snapshot: PrefixSnapshot; reason: string } | undefined): void {

@@ -112,6 +112,21 @@ describe('a good change', () => {
     },
   )
 
+  test('is proven only by a job that started with it', async () => {
+    const fleet = await Services.start({ size: 1, rolling: { ready: () => true } })
+    const job = await fleet.change(20)
+    const finish = async () => {
+      await fleet.clock.advance(2000)
+      job.node.idle()
+      await fleet.clock.advance(800)
+      job.exit()
+      return storedText(fleet)
+    }
+    expect(await finish()).toContain('"stage":{"name":"baking"},"lost":0')
+    await job.start()
+    expect(await finish()).not.toContain('"trial"')
+  })
+
   test('skips an instance that closes before it is admitted', async () => {
     const fleet = await Services.start()
     const first = await fleet.change(20)

@@ -170,12 +170,10 @@ describe.concurrent('a job that runs out of work', () => {
     const modRevision = await put(10)
     await run()
     await put(0)
-    for (const _ of [1, 2]) {
-      expect(await run()).toEqual([3, 'started with 0\n'])
-      await expire()
-    }
+    expect(await run()).toEqual([3, 'started with 0\n'])
+    await expire()
     expect(await run()).toEqual([0, 'started with 10\n'])
     const { stable, trial } = await recordOf(client)
-    expect([stable.state.marks, trial.stage.name]).toEqual([[{ keys: 1, modRevision }], 'halted'])
+    expect([stable.state.marks, trial.lost > 0]).toEqual([[{ keys: 1, modRevision }], true])
   })
 })

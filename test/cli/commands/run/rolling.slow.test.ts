@@ -154,19 +154,23 @@ describe('a good change', () => {
     }),
   )
 
-  test.each([
-    ['that serve narrows the waves', -1, undefined, 3],
-    ['that are starting with it halts it', 1, 'lost', 4],
-  ])('and a scale-down of instances %s', (_, order, stage, fewest) =>
+  test('outlasts a scale-down, which narrows the waves', () =>
+    play(12, [...brief, 'slow'], async (t) => {
+      await t.set('good-9')
+      await t.pass(15)
+      const waiting = t.fleet.pods.filter(({ program }) => program.run.values.a === old)
+      for (const pod of waiting.slice(0, 8)) t.fleet.remove(pod)
+      expect([await t.pass(60), t.serving()]).toEqual([3, all(4, 'good-9')])
+    }))
+
+  test('halts if a scale-down stops two programs that are starting with it', () =>
     play(12, [...brief, 'slow'], async (t) => {
       await t.set('good-9')
       await t.pass(25)
-      const pods = t.fleet.pods.toSorted((a, b) => order * (+a.isServing - +b.isServing))
-      for (const pod of pods.slice(0, 8)) t.fleet.remove(pod)
-      await t.pass(10)
-      expect([await t.pass(40), await t.stage()]).toEqual([fewest, stage])
-    }),
-  )
+      for (const pod of t.fleet.pods.filter(({ isServing }) => !isServing)) t.fleet.remove(pod)
+      await t.pass(20)
+      expect(await t.stage()).toBe('lost')
+    }))
 
   test('is what one instance of a stopped fleet starts with', () =>
     play(3, brief, async (t) => {
