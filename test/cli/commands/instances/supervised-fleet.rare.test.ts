@@ -142,8 +142,6 @@ const rows = {
     expect(await fleet.wait()).toMatchObject({ code: 1, out: expect.stringContaining('rejected') })
     await fleet.allAnswer('one old')
     expect(fleet.starts('hang')).toHaveLength(2)
-    // An instance that is lost does not count, so the next is admitted while it restarts.
-    return 2
   },
 
   async 'the program exits after 4 s'(fleet) {
