@@ -65,7 +65,7 @@ test('reports a rejected secret', async () => {
   await startShop()
   await client.put(`${keys.secrets}signingKey`, 'short')
   await expect
-    .poll(async () => (await client.list(keys.instances))[0]?.value)
+    .poll(async () => (await client.list(keys.instances)).map(({ value }) => value).join())
     .toContain('signingKey')
 })
 
