@@ -14,6 +14,8 @@ import { compareStored, type RecordView, type Versions } from './versions.js'
 
 /** A step reads every report, so a larger fleet gets longer pauses, in which its reports add up. */
 const pacing = { minMs: 20, msPerMember: 2 }
+/** Kubernetes restarts a failing container at least every five minutes. */
+const quietMs = 360_000
 
 export interface CoordinatorOptions {
   readonly clock: Clock
@@ -33,6 +35,8 @@ export class Coordinator {
   readonly #options: CoordinatorOptions
   /** Ends the wait for the next step. */
   #news = new CancelSource()
+  /** The names of the reports, and since when they have been these. */
+  #roster = { names: '', sinceMs: 0 }
 
   constructor(options: CoordinatorOptions) {
     this.#options = options
@@ -110,16 +114,21 @@ export class Coordinator {
     const latest = this.#options.stored()
     // A later revision is news to this reading, or comes from before a restore.
     const stored = latest && latest.revision <= revision ? latest : undefined
-    if (view)
-      return reconcile(view.record, {
-        nextId,
-        members,
-        stored: stored && compareStored(stored, view),
-      })
+    if (view) {
+      const facts = { nextId, members, isQuiet: this.#isQuiet(members) }
+      return reconcile(view.record, { ...facts, stored: stored && compareStored(stored, view) })
+    }
     if (stored === undefined) return undefined
     // What already runs is stable. The cache of another cluster can name a later revision.
     const first = members.find((each) => each.running)?.running ?? stateOf(running() ?? stored)
     const state = { ...first, revision: Math.min(first.revision, stored.revision) }
     return firstRecord(prefixes, { id: nextId, state })
+  }
+
+  #isQuiet(members: FleetReading['members']): boolean {
+    const nowMs = this.#options.clock.nowMs()
+    const names = JSON.stringify(members.map(({ name }) => name))
+    if (names !== this.#roster.names) this.#roster = { names, sinceMs: nowMs }
+    return nowMs - this.#roster.sinceMs >= quietMs
   }
 }

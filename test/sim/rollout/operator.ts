@@ -82,7 +82,13 @@ export class Operator {
     const { fleet } = this
     const { ledger } = fleet
     const { id } = ledger.stored
-    const isHalted = () => ledger.record?.trial?.halt && ledger.record.trial.change.id === id
+    const isHalted = () => {
+      const { change, stage } = ledger.record?.trial ?? {}
+      // A pause ends once the fleet is healthy, which it cannot be with bad stable values.
+      return (
+        change?.id === id && (stage === 'halted' || (stage === 'paused' && this.lacksGoodStable()))
+      )
+    }
     for (let retries = 0; retries <= 2; retries++) {
       await fleet.until(
         () => this.hasArrived() || isHalted() || ledger.stored.id !== id,
@@ -100,8 +106,7 @@ export class Operator {
     const { fleet } = this
     const { ledger, clock } = fleet
     const lacksStable = () =>
-      badKeys(ledger.stable.values, fleet.version).length > 0 ||
-      ledger.wasStableCompacted(clock.nowMs(), clock.nowMs())
+      this.lacksGoodStable() || ledger.wasStableCompacted(clock.nowMs(), clock.nowMs())
     const isOver = () =>
       fleet.pods.every(({ isServing, program }) => isServing && program.run.behaviour === 'good') &&
       ledger.stored.atMs < clock.nowMs() - 2000 &&
@@ -113,6 +118,11 @@ export class Operator {
   /** Enough for four trials that time out, and for the longest pause between two. */
   private get patienceMs(): number {
     return 4 * (this.fleet.rolloutMs + 60_000) + 400_000
+  }
+
+  private lacksGoodStable(): boolean {
+    const { ledger, version } = this.fleet
+    return !ledger.record || badKeys(ledger.stable.values, version).length > 0
   }
 
   private hasArrived(): boolean {

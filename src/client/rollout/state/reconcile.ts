@@ -27,6 +27,8 @@ export interface Facts {
   readonly nextId: number
   /** Oldest first. */
   readonly members: readonly Member[]
+  /** Whether no instance has come or gone for longer than a supervisor waits between restarts. */
+  readonly isQuiet: boolean
   /** Absent while the coordinator rejects the stored values. */
   readonly stored: StoredValues | undefined
 }
@@ -129,11 +131,12 @@ function follow(record: RolloutRecord, stored: StoredValues, nextId: number): Ro
 }
 
 /** Ends a trial that has succeeded, or repeats one that is paused. */
-function conclude(record: RolloutRecord, { members, nextId }: Facts): RolloutRecord {
+function conclude(record: RolloutRecord, { members, nextId, isQuiet }: Facts): RolloutRecord {
   const { trial } = record
   const live = liveOf(members)
   if (trial === undefined || !live.every(isServing)) return record
-  if (trial.stage.name === 'paused' && hasRecovered(trial, members)) {
+  // An instance that exits at each start is absent in between, so the others' health is not enough.
+  if (trial.stage.name === 'paused' && (hasRecovered(trial, members) || isQuiet)) {
     return begin(record, trial.version, nextId, trial.repeats + 1)
   }
   if (!isRunning(trial) || !live.every((each) => runs(each, trial.version))) return record

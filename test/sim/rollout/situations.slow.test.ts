@@ -1,0 +1,112 @@
+// Incidents that users have met, with the outcome that they expect. The explorer's rules hold throughout.
+
+import { expect, test } from 'vitest'
+import { withFleet } from './explore.js'
+import { checkGuarantee } from './guarantee.js'
+import { Operator } from './operator.js'
+import { parseScenario } from './scenario.js'
+import { steps } from './steps.js'
+import { checkVerdicts } from './verdict-rules.js'
+
+/** Returns what all programs run in the end, what is stored, and each trial's last stage or cause. */
+function outcomeOf(text: string) {
+  const scenario = parseScenario(text)
+  return withFleet(1, scenario, async (fleet) => {
+    const { ledger, pods } = fleet
+    const stage = { fleet, operator: new Operator(fleet) }
+    for (const [name, ...operands] of scenario.steps.map((step) => step.split(' ')))
+      await steps[name].run(stage, ...operands)
+    await fleet.settle()
+    await fleet.settle()
+    checkGuarantee(ledger)
+    checkVerdicts(ledger)
+    expect(ledger.violations).toEqual(new Map())
+    const running = new Set(pods.map((pod) => (pod.isServing ? pod.program.run.id : 'down')))
+    const trials = ledger.trials.map(({ halt, stage }) => halt?.cause ?? stage)
+    return { running: [...running].join(), stored: ledger.stored.id, trials: trials.join(' ') }
+  })
+}
+
+const first = 'good-1 good-2 good-3'
+const second = 'good-4 good-2 good-3'
+
+test.for([
+  ['a value crashes a program late', '4 ready: set a late, guard, sleep 50', first, 'failed'],
+  ['a value crashes a slow start without a probe', '4 slow: set a crash, guard', first, 'failed'],
+  ['a value fails the probes', '4 ready: set a sick, guard', first, 'failed'],
+  [
+    'a bad value crashes Node services, and a good one follows',
+    '4 node: set a soon, sleep 45, set a good',
+    'good-5 good-2 good-3',
+    'lost spreading',
+  ],
+  [
+    'a program is killed once with a good change, and the operator retries',
+    '3 ready: set a good, sleep 3, crash last, sleep 5, term last, sleep 10, retry',
+    second,
+    'failed spreading',
+  ],
+  [
+    'a bad change is undone in a database outage',
+    '4 ready: set a good, settle, database 14, set b crash, sleep 4, revert',
+    second,
+    'spreading paused',
+  ],
+  [
+    'a good change is deployed while programs exit for lack of a database',
+    '2 ready needy: database 15, set a good, guard',
+    second,
+    'paused spreading',
+  ],
+  [
+    'a good change is deployed while probes fail for ten minutes',
+    '4 ready: database 600, set a good, guard, sleep 600',
+    second,
+    'paused spreading',
+  ],
+  [
+    'the instance that met an outage is removed for good',
+    '4 needy: database 8, set a good, sleep 3, scale 3, sleep 400',
+    second,
+    'paused spreading',
+  ],
+  ['jobs take a change', '1 ready: set a good, batches 30, sleep 30', second, 'baking'],
+  [
+    'the coordinator is killed, and the next one is cut off',
+    '4 ready: set a good, sleep 5, kill oldest, sleep 20, cut oldest 70',
+    second,
+    'spreading',
+  ],
+  [
+    'a new image needs values that the old one rejects',
+    '4 ready schema: prepare, sleep 10, promote, migrate',
+    'good-1 good-2 next-4 good-3',
+    'failed',
+  ],
+])('the fleet ends on good stored values if %s', async ([, text, values, trials]) => {
+  expect(await outcomeOf(text)).toEqual({ running: values, stored: values, trials })
+})
+
+test.for([
+  ['it gets containers killed', '4 ready: set a oom, guard', 'oom-4 good-2 good-3', 'lost'],
+  [
+    'it hangs until a liveness probe acts',
+    '3 ready eager: set a hang',
+    'hang-4 good-2 good-3',
+    'lost',
+  ],
+  [
+    'an instance without a cache joins',
+    '2 ready: set a crash, settle, scale 3',
+    'crash-4 good-2 good-3',
+    'failed',
+  ],
+  [
+    'it follows a rotated secret that is still on trial, which no undo may remove',
+    '3 ready: set x good, sleep 5, set a crash, guard',
+    'crash-5 good-2 good-4',
+    'baking failed',
+  ],
+])('a bad change leaves the fleet on the stable values if %s', async ([, text, stored, trials]) => {
+  expect(await outcomeOf(text)).toEqual({ running: first, stored, trials })
+})
