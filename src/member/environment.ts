@@ -46,10 +46,10 @@ export interface MemberEnvironment {
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
   readonly openBackupTarget?: typeof openTarget | undefined
   /**
-   * Runs before clients are served. If it throws, startup fails. A member that joins a cluster has
-   * that cluster's state only once `joined` resolves.
+   * Runs before clients are served. If it throws, startup fails. The member has a quorum, and its
+   * cluster's state, only once `caughtUp` resolves.
    */
-  readonly prepare?: ((store: SetupStore, joined: Promise<void>) => Promise<void>) | undefined
+  readonly prepare?: ((store: SetupStore, caughtUp: Promise<void>) => Promise<void>) | undefined
   /** Whether {@link prepare} enables authentication. */
   readonly enablesAuth?: boolean | undefined
   /** Aborts startup and closes everything opened so far. */

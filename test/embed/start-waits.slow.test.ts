@@ -69,11 +69,19 @@ test.concurrent('with a logger, a wait is only logged', async () => {
   expect(warningsOf('logged')).toEqual([])
 })
 
-test.concurrent('a start says that it needs a quorum to set up users', async () => {
-  const [early, late] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+test.concurrent('a start waits for a quorum to set up users, and says so', async () => {
+  const [early, late, lone, absent] = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`)
   const options = { initialCluster: { early, late }, auth: { users: {} }, electionTimeoutMs: 500 }
   const starting = createMetastore({ ...options, name: 'early', waitClusterReadyTimeoutMs: 1 })
   await untilWarned('early', 'start the other members')
+  // The start must outlast a request that times out.
+  await using other = await createMetastore({
+    name: 'lone',
+    initialCluster: { lone, absent },
+    electionTimeoutMs: 500,
+    waitClusterReadyTimeoutMs: 1,
+  })
+  await expect(other.store.put({ key: Buffer.from('key') })).rejects.toThrow('no leader')
   const servers = await Promise.all([starting, createMetastore({ ...options, name: 'late' })])
   await Promise.all(servers.map((server) => server.close()))
 })

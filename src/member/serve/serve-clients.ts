@@ -73,8 +73,7 @@ export async function serveClients(
   }
   const clusterWait = waitFor(waitClusterReadyTimeoutMs)
   const isReady = await clusterWait.untilDone(caughtUp)
-  const isJoining = identity.initialMembers.every(({ id }) => id !== identity.memberId)
-  const prepared = prepare?.(setupStoreOf(data), isJoining ? caughtUp : Promise.resolve())
+  const prepared = prepare?.(setupStoreOf(data), caughtUp)
   if (prepared) await reportIfSlow(data.environment, awaitedQuorum, prepared)
   gate.finishSetup()
   const { host, topics } = await listenOnce()
