@@ -46,7 +46,7 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   for (const name of names) await start(name)
   await shows('metastore status --check', 'no problems')
   await run('etcdctl put key early')
-  await shows('metastore export k --from backups', 'early')
+  await shows('metastore export key --from backups', 'early')
 
   const files = 'cksum backups/continuous/current; ls backups'
   const before = await shell.run(files, timeout)
