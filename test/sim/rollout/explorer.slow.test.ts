@@ -10,6 +10,7 @@ const scenarios = [
   [1, '5 ready brief etcd restricted: set a good, guard, sleep 3, outage 35, cut oldest 70'],
   [1, '3 ready brief schema node: prepare, sleep 3, migrate'],
   [1, '2 ready brief: set a crash, sleep 5, promote, sleep 20, set a good, sleep 20, crash last'],
+  [3076, '4 ready brief slow eager: set ab good, upgrade'],
 ] as const
 
 test.for(scenarios)('the rules hold for seed %i with %s', async ([seed, steps]) => {

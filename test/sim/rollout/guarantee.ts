@@ -1,6 +1,7 @@
 // The four lines of the guarantee in src/client/rollout/README.md. Its exceptions are part of the rules.
 
 import {
+  type Change,
   describe,
   type Ledger,
   type Life,
@@ -9,6 +10,7 @@ import {
   type Run,
   seconds,
 } from './ledger.js'
+import { idOf } from './values.js'
 
 /** Without a probe, a program counts as ready after this long. */
 const survivalMs = 3000
@@ -107,10 +109,12 @@ function restartsOf({ setup }: Ledger, life: Life): (Period & { readonly life: L
   })
 }
 
-/** 4. `--wait` succeeds only once the change is stable. That is what was stored at its start, or later. */
+/** 4. `--wait` succeeds only once the change is stable. That is what its user could read at its start, or later. */
 export function checkPassedWait(ledger: Ledger, { fromMs, toMs }: Period, text: string): void {
-  const stable = ledger.decisionsIn(fromMs, toMs).map((each) => each.stable.id)
-  if (!ledger.storedIn(fromMs, toMs).some(({ id }) => stable.includes(id)))
+  const hidden = ledger.setup.has('restricted') ? { x: undefined, y: undefined } : {}
+  const readable = ({ values }: Change) => idOf({ ...values, ...hidden })
+  const stable = ledger.decisionsIn(fromMs, toMs).map((each) => readable(each.stable))
+  if (!ledger.storedIn(fromMs, toMs).some((change) => stable.includes(readable(change))))
     ledger.violate(
       'line 4, a wait passes before the change is stable',
       `at ${seconds(toMs)}: ${text}`,

@@ -64,12 +64,14 @@ export class Operator {
       await this.expectArrival()
     }
     if (ledger.violations.size > 0) return
-    // A program that could not start with the stable values fails a wait until its last report expires.
-    const isFailure = ({ toMs, runs, reports }: Life) =>
+    // A wait rightly fails for the report of a process that has failed, or whose exit went unannounced.
+    const isSuspect = ({ pod, toMs, runs, reports, signals }: Life) =>
       toMs < Infinity &&
       reports.at(-1)?.toMs === Infinity &&
-      runs.some((run) => !ledger.hasWorked(run))
-    await fleet.until(() => ![...ledger.lives.values()].some(isFailure), 60_000)
+      (runs.some((run) => !ledger.hasWorked(run)) ||
+        ledger.wasOffline(pod, toMs - 2000, toMs) ||
+        signals.some(({ signal }) => signal === 'SIGKILL'))
+    await fleet.until(() => ![...ledger.lives.values()].some(isSuspect), 60_000)
     const { exitCode, text } = await clock.complete(this.wait(50_000))
     if (exitCode !== 0) return ledger.violate('liveness, the last wait fails', text)
     const again = await clock.complete(this.wait(50_000))

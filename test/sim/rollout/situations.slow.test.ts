@@ -96,6 +96,12 @@ test.for([
     'lost',
   ],
   [
+    'it kills each process after its wave',
+    '4 ready brief slow node: set a late',
+    'late-4 good-2 good-3',
+    'lost',
+  ],
+  [
     'an instance without a cache joins',
     '2 ready: set a crash, settle, scale 3',
     'crash-4 good-2 good-3',

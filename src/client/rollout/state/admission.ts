@@ -65,7 +65,10 @@ function candidatesOf(record: RolloutRecord, members: readonly Member[]): Member
   const live = liveOf(members)
     .reverse()
     .sort((a, b) => precedence[a.health] - precedence[b.health] || +isStray(b) - +isStray(a))
-  const behind = live.filter((each) => !runs(each, target) && each.refuses !== target.id)
+  // A start is not cut short, because two in a row can outlast a liveness probe's patience.
+  const behind = live.filter(
+    (each) => !runs(each, target) && each.refuses !== target.id && each.health !== 'starting',
+  )
   const ahead = live.filter((each) => isAhead(each, record))
   const down = (list: readonly Member[]): Member[] => list.filter(({ health }) => health === 'down')
   switch (trial?.stage.name) {

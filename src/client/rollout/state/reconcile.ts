@@ -15,6 +15,8 @@ import {
 } from './rollout-record.js'
 
 const maxLost = 2
+/** A late failure hits the first instances first, so the record need not name the whole fleet. */
+const maxPioneers = 16
 
 export interface StoredValues {
   readonly state: SettingsState
@@ -46,7 +48,7 @@ export function reconcile(record: RolloutRecord, facts: Facts): RolloutRecord {
   // A start is not cut short by a newer change, but nobody else is admitted to the old one.
   const isBusy = members.some((each) => isSwitching(each) && judged.wave.includes(each.name))
   if (isBusy && versionOf(followed) !== versionOf(judged)) return { ...judged, invited: [] }
-  return admit(conclude(followed, facts), members, nextId)
+  return withPioneers(admit(conclude(followed, facts), members, nextId), members)
 }
 
 /** Begins a trial that has halted or paused again. Returns any other record as it is. */
@@ -74,7 +76,7 @@ function judge(record: RolloutRecord, { members }: Facts): RolloutRecord {
   if (trial === undefined) return { ...record, wave }
   let { stage, lost } = trial
   if (isRunning(trial)) {
-    lost += record.wave.length - wave.length
+    lost += [...admittedBy(record)].filter((name) => !names.has(name)).length
     const failed = members.find(({ failure }) => failure?.trial === trial.id)
     if (failed?.failure) {
       stage = {
@@ -89,7 +91,22 @@ function judge(record: RolloutRecord, { members }: Facts): RolloutRecord {
     }
   }
   if (stage.name === 'checking') stage = check(record, trial, stage.failure, members) ?? stage
-  return { ...record, wave, trial: { ...trial, stage, lost } }
+  const pioneers = trial.pioneers?.filter((name) => names.has(name))
+  return { ...record, wave, trial: { ...trial, stage, pioneers, lost } }
+}
+
+function admittedBy({ trial, wave }: RolloutRecord): Set<string> {
+  return new Set([...(trial?.pioneers ?? []), ...wave])
+}
+
+/** Without them, a value that kills each process after its wave would be handed out forever. */
+function withPioneers(record: RolloutRecord, members: readonly Member[]): RolloutRecord {
+  const { trial } = record
+  if (trial === undefined) return record
+  const live = new Set(liveOf(members).map(({ name }) => name))
+  const admitted = isRunning(trial) ? [...admittedBy(record)].filter((name) => live.has(name)) : []
+  const pioneers = admitted.length > 0 ? admitted.slice(0, maxPioneers) : undefined
+  return { ...record, trial: { ...trial, pioneers } }
 }
 
 /** The change is at fault only if the instance that failed becomes ready while the stable values work. */

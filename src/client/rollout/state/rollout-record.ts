@@ -56,6 +56,8 @@ export interface Trial {
   readonly id: number
   readonly version: Version
   readonly stage: Stage
+  /** The first instances that were admitted, by the names of their reports. They count as lost even after their wave. */
+  readonly pioneers?: readonly string[] | undefined
   /** How many admitted instances have vanished. */
   readonly lost: number
   /** How many inconclusive trials of this version came directly before. */
@@ -156,6 +158,7 @@ function normalized({ prefixes, stable, trial, invited, wave }: RolloutRecord): 
       stage: normalizedStage(trial.stage),
       lost: trial.lost,
       repeats: trial.repeats,
+      pioneers: trial.pioneers?.length ? trial.pioneers : undefined,
     },
     invited: invited.map(({ id, instance }) => ({ id, instance })),
     wave,
@@ -182,6 +185,7 @@ function isRecord(json: Fields, prefixCount: number): json is Fields & RolloutRe
     (trial === undefined ||
       (isObject(trial) &&
         [trial.id, trial.lost, trial.repeats].every(isCount) &&
+        (trial.pioneers === undefined || isListOf(trial.pioneers, isText)) &&
         isVersion(trial.version) &&
         isStage(trial.stage)))
   )

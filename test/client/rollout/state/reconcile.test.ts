@@ -64,6 +64,7 @@ test.for<[string, RolloutRecord, Member[], string]>([
   ['is proven', trying(baking, ['a']), [ahead('a', { health: 'proven' })], 'spreading'],
   ['vanishes', trying(baking, ['a']), [], 'baking'],
   ['vanishes as the second', trying(baking, ['a'], { lost: 1 }), [], 'lost'],
+  ['vanishes after its wave', trying(spreading, [], { pioneers: ['a'], lost: 1 }), [], 'lost'],
   ['leaves cleanly', trying(baking, ['a'], { lost: 1 }), [ahead('a', { hasLeft: true })], 'baking'],
   ['fails', trying(spreading, ['a']), [failed({ health: 'starting' })], 'checking'],
   ['is ready without the change', trying(checking), [failed()], 'failed'],
@@ -126,9 +127,9 @@ test.for([
   expect(next(trying(spreading), fleetOf(size)).invited).toHaveLength(width)
 })
 
-test('instances that are down go first, and count against the quarter', () => {
+test('an instance that is down goes first, and one that is starting holds up the wave', () => {
   const down = member('a', { health: 'down' })
-  const starting = ahead('a', { health: 'starting' })
+  const starting = member('a', { health: 'starting' })
   expect(invitedBy(next(trying(spreading), [down, ...fleetOf(3)]))).toEqual(['a'])
   expect(invitedBy(next(trying(spreading), [starting, ...fleetOf(3)]))).toEqual([])
 })

@@ -6,7 +6,14 @@ const stage = { name: 'halted', cause: 'failed', failure: { reason: 'it exited',
 const record = {
   prefixes: ['app/'],
   stable: { id: 1, state: stateAt(1) },
-  trial: { id: 3, version: { id: 2, state: stateAt(2) }, stage, lost: 0, repeats: 0 },
+  trial: {
+    id: 3,
+    version: { id: 2, state: stateAt(2) },
+    stage,
+    pioneers: ['a'],
+    lost: 0,
+    repeats: 0,
+  },
   invited: [{ id: 4, instance: 'b' }],
   wave: ['a'],
 }
