@@ -9,7 +9,7 @@ export function RolloutLine({ fleet }: { readonly fleet: Fleet }) {
   // The notice of a halt has the reason.
   const reason = standing === 'halted' ? undefined : trial?.reason
   return (
-    <p class="rollout">
+    <p>
       {'Rollout of '}
       <bdi class="mono">{prefixes.map((each) => excerpt(each)).join(', ')}</bdi>
       {`: ${text}`}

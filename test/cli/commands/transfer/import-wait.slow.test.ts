@@ -25,6 +25,13 @@ async function open() {
     served,
     client,
     launch,
+    /** Sets `app/mode` to `one` in a process of its own, and returns once that is waiting. */
+    async importing(...flags: string[]) {
+      await using folder = await temporaryFolder('import-wait')
+      const file = `${folder.path}/app.json`
+      writeFileSync(file, '{"app":{"mode":"one"}}')
+      return await launch(['import', file, '--wait', 'live/', ...flags], 'waiting')
+    },
     deploy: (mode: string, flags: string) =>
       runLine(`import - ${flags}`, env, JSON.stringify({ mode })),
     report: (key: string, fields: object) =>
@@ -106,19 +113,30 @@ test('writes for a fleet that is down, and fails if it stays so', async () => {
 })
 
 test('an import that wrote nothing fails if its values are replaced during the wait', async () => {
-  const { client, launch, report } = await open()
+  const { client, importing, report } = await open()
   await client.put('app/mode', 'one')
   await report('live/a', {})
-  await using folder = await temporaryFolder('import-wait')
-  const file = `${folder.path}/app.json`
-  writeFileSync(file, '{"app":{"mode":"one"}}')
-  const waiting = await launch(['import', file, '--wait', 'live/'], 'waiting')
+  const waiting = await importing()
   // A key outside the file's folder does not count.
   await client.put('other', 'x')
   const revision = await client.put('app/mode', 'old')
   await report('live/a', { running: { revision, marks: [{ keys: 1, modRevision: revision }] } })
   expect((await waiting.ended).code).toBe(1)
   expect(waiting.output).toContain('metastore: "app/mode" changed during the wait')
+})
+
+test("an import that wrote nothing does not undo another client's change", async () => {
+  const { client, importing, report } = await open()
+  const stateAt = (revision) => ({ revision, marks: [{ keys: 1, modRevision: revision }] })
+  const running = stateAt(await client.put('app/mode', 'old'))
+  await report('live/a', { running })
+  const cause = await client.put('app/mode', 'one')
+  const waiting = await importing('--undo-on-reject')
+  const rejected = { ...stateAt(cause), key: 'app/mode', reason: 'is wrong', cause }
+  await report('live/a', { running, rejected })
+  expect((await waiting.ended).code).toBe(1)
+  expect(waiting.output).toContain(`To undo: metastore undo ${cause}`)
+  expect(await client.get('app/mode')).toBe('one')
 })
 
 test('writes nothing without the permissions that the wait needs', async () => {
@@ -137,11 +155,8 @@ test('writes nothing without the permissions that the wait needs', async () => {
 })
 
 test('Ctrl-C ends the wait, and says that the import was written', async () => {
-  const { launch } = await open()
-  await using folder = await temporaryFolder('import-wait')
-  const file = `${folder.path}/app.json`
-  writeFileSync(file, '{"mode":"one"}')
-  const waiting = await launch(['import', file, '--prefix', 'app/', '--wait', 'live/'], 'waiting')
+  const { importing } = await open()
+  const waiting = await importing()
   process.kill(waiting.pid, 'SIGINT')
   expect(await waiting.ended).toEqual({ code: 1, signal: null })
   expect(waiting.output).toMatch(/SIGINT\n.*was written.*metastore instances live\/ --wait\n$/)
