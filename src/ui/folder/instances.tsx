@@ -87,9 +87,6 @@ function States({ survey, onUndo }: StatesProps) {
           )
         })}
       </div>
-      {fleets.map((fleet) => (
-        <RolloutLine key={fleet.key} fleet={fleet} />
-      ))}
       {instances.some(({ unreadable }) => unreadable.length > 0) && (
         <p class="quiet">Prefixes that you may not read are not checked.</p>
       )}
@@ -100,6 +97,9 @@ function States({ survey, onUndo }: StatesProps) {
           revision={revision}
           onUndo={onUndo}
         />
+      ))}
+      {fleets.map((fleet) => (
+        <RolloutLine key={fleet.key} fleet={fleet} />
       ))}
     </section>
   )

@@ -38,8 +38,8 @@ export class ImportWait {
    */
   static of({ flags }: Subcommand<'import'>, process: CommandProcess): ImportWait | undefined {
     const reports = flags.wait
-    // An unset shell variable must not turn the wait off, nor make it take the next flag.
-    if (reports === '' || reports?.startsWith('--')) {
+    // An unset shell variable must not make every key a report.
+    if (reports === '') {
       throw configurationError('--wait: needs the prefix that the instances report under')
     }
     const wait = waitOf({ ...flags, wait: reports !== undefined })
