@@ -102,8 +102,8 @@ export async function diagnose(
   const oldest = runningStates(rejected.siblings.map(reportOf)).reduce<Point>(older, good)
   const pending = await changesSince(inquiry, { ...trials, good: oldest })
   const isSuspect = ({ revision }: ChangeSummary) => suspects.includes(revision)
-  // Only a trial shows that a rolling fleet works without the change, and it tries all revisions together.
-  const isDisputed = stable ? halt !== 'failed' || lasting.length > 1 : trials.isDisputed
+  // A trial tries all revisions together.
+  const isDisputed = stable ? lasting.length > 1 || !isConvicted(rejected) : trials.isDisputed
   const hasDoubt = isDisputed || good.marks === undefined || clientKeys.length > 0
   return {
     culprit,
@@ -113,6 +113,12 @@ export async function diagnose(
     heldUp: summariesOf(lastingChanges(pending.changes)).filter((each) => !isSuspect(each)),
     rollback: stable && culprit.kind === 'candidates' ? rollbackOf(changes) : undefined,
   }
+}
+
+/** Whether a trial has failed conclusively, or the settings are invalid and no instance has tried them. */
+function isConvicted({ halt, record, siblings }: Rejected): boolean {
+  if (halt !== undefined) return halt === 'failed'
+  return record?.trial === undefined && !siblings.some(({ state }) => state === 'current')
 }
 
 function rollbackOf(changes: readonly SettingChange[]): Diagnosis['rollback'] {

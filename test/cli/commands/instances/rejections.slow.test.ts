@@ -199,6 +199,19 @@ describe('--undo-on-reject', () => {
     },
   )
 
+  test.each([
+    ['undoes invalid settings', false, '4'],
+    ['leaves settings that another version of the service runs with', true, 'four'],
+  ])('%s without a trial', async (_, isAccepted, expected) => {
+    const { good, deploy, read, report, run, values } = await openRolling()
+    const cause = await deploy({ workers: 'four' })
+    const rejected = { ...(await read()), key: 'app/workers', reason: 'is wrong', cause }
+    await report('a', { running: good, rejected })
+    if (isAccepted) await report('b', { running: await read() })
+    expect((await run(undoing)).code).toBe(1)
+    expect(await values()).toEqual([expected, 'old'])
+  })
+
   test('leaves one of several revisions, even if an instance names its key', async () => {
     const { good, deploy, rotate, read, report, halt, run, values } = await openRolling()
     await rotate()
