@@ -7,20 +7,8 @@ function writesPerInstance(size: number, kind: Kind): Promise<number> {
   return withFleet(1, { size, features: ['ready'] }, async (fleet) => {
     const { server, ledger, pods } = fleet
     const before = server.writes
-    const [t0, d0] = [fleet.clock.nowMs(), ledger.decisions.length]
     await fleet.write({ a: kind })
     await fleet.settle()
-    console.log(
-      'COST',
-      size,
-      kind,
-      server.writes - before,
-      'writes',
-      ledger.decisions.length - d0,
-      'records',
-      fleet.clock.nowMs() - t0,
-      'ms',
-    )
     const { id } = kind === 'good' ? ledger.stored : ledger.changes[0]
     expect(pods.filter((pod) => pod.isServing && pod.program.run.id === id)).toHaveLength(size)
     return (server.writes - before) / size

@@ -8,6 +8,7 @@ import { Connection } from './connection.js'
 import type { Fleet } from './fleet.js'
 import { checkPassedWait } from './guarantee.js'
 import { type Life, type Period, seconds } from './ledger.js'
+import type { Pod } from './pod.js'
 import type { User } from './server.js'
 import { badKeys, reportPrefix } from './values.js'
 import { checkUndo } from './verdict-rules.js'
@@ -71,7 +72,12 @@ export class Operator {
       (runs.some((run) => !ledger.hasWorked(run)) ||
         ledger.wasOffline(pod, toMs - 2000, toMs) ||
         signals.some(({ signal }) => signal === 'SIGKILL'))
-    await fleet.until(() => ![...ledger.lives.values()].some(isSuspect), 60_000)
+    // It also fails for a start that is overdue, which is probed every 5 s until it is ready.
+    const isRecovering = ({ program }: Pod) =>
+      program?.run.failedProbes.at(-1) > clock.nowMs() - fleet.setup.minReadyMs - 11_000
+    const isCalm = () =>
+      ![...ledger.lives.values()].some(isSuspect) && !fleet.pods.some(isRecovering)
+    await fleet.until(isCalm, 60_000)
     const { exitCode, text } = await clock.complete(this.wait(50_000))
     if (exitCode !== 0) return ledger.violate('liveness, the last wait fails', text)
     const again = await clock.complete(this.wait(50_000))
