@@ -186,7 +186,7 @@ test.concurrent.for(Object.entries(rows))(
   { timeout: timeoutMs },
   async ([, row]) => {
     await using fleet = await startFleet()
-    const fewest = (await row(fleet)) ?? 3
-    expect(fleet.fewest()).toBeGreaterThanOrEqual(fewest)
+    await row(fleet)
+    expect(fleet.fewest()).toBeGreaterThanOrEqual(3)
   },
 )
