@@ -110,8 +110,7 @@ async function editRecords(
     )
     const { writes, warnings } = await planEdits(reports, flag, (each) => edit(each, revision))
     for (const { key, record, writtenAt } of writes.filter((each) => !written.has(each.key))) {
-      const ignoreLease = kvs.some((each) => each.lease !== 0n && each.key.toString() === key)
-      const put = { key: Buffer.from(key), value: Buffer.from(encodeRecord(record)), ignoreLease }
+      const put = { key: Buffer.from(key), value: Buffer.from(encodeRecord(record)) }
       const { succeeded } = await store
         .txn({ compare: [isAtRevision(put.key, writtenAt)], success: [putOp(put)] })
         .catch((error: unknown) => explainDenial(error, key, flag))

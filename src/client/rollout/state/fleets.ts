@@ -85,7 +85,9 @@ export function standingOf(
   const members = live.filter((each) => isMember(each, fleet))
   if (!members.some(({ report }) => report.member)) {
     // A record outlives its fleet when the service changes its prefixes, or no longer rolls.
-    const isReplaced = live.length > 0 && members.every(({ state }) => state === 'current')
+    const isSuccessor = ({ report }: Instance): boolean =>
+      report.prefixes.some((prefix) => fleet.record.prefixes.includes(prefix))
+    const isReplaced = live.some(isSuccessor) && members.every(({ state }) => state === 'current')
     if (isHalted && !isReplaced) return 'halted'
     return !trial && stored.some(Boolean) && isStored(stable.state) ? 'stable' : 'idle'
   }

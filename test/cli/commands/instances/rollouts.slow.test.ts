@@ -97,7 +97,6 @@ describe('the wait', () => {
 
   test.each([
     ['follows fewer prefixes', ['app/'], true],
-    ['follows other prefixes', ['other/'], true],
     ['no longer rolls', prefixes, false],
   ])('disregards the record of a service that %s', async (_, followed, rolls) => {
     const { client, deploy, read, halt, report, run } = await open()
@@ -107,6 +106,17 @@ describe('the wait', () => {
     expect((await run('instances live/ --wait')).code).toBe(1)
     const running = await read(followed)
     await report('c', { prefixes: followed, running, ...(rolls ? {} : { member: undefined }) })
+    expect((await run('instances live/ --wait --check')).code).toBe(0)
+  })
+
+  test('minds the halt of a fleet that is down beside another service', async () => {
+    const { client, deploy, read, halt, report, run } = await open()
+    await deploy({ workers: 5 })
+    await halt()
+    await client.delete('live/b')
+    await report('c', { prefixes: ['other/'], running: await read(['other/']) })
+    expect((await run('instances live/ --check')).code).toBe(1)
+    expect((await run('instances live/ --promote')).code).toBe(0)
     expect((await run('instances live/ --wait --check')).code).toBe(0)
   })
 
