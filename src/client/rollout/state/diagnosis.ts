@@ -116,9 +116,11 @@ export async function diagnose(
 }
 
 /** Whether a trial has failed conclusively, or the settings are invalid and no instance has tried them. */
-function isConvicted({ halt, record, siblings }: Rejected): boolean {
+function isConvicted({ halt, record, instances, siblings }: Rejected): boolean {
   if (halt !== undefined) return halt === 'failed'
-  return record?.trial === undefined && !siblings.some(({ state }) => state === 'current')
+  // The rejection of an instance that takes no part in trials can also be a failed start.
+  const isInvalid = instances.some(({ report }) => report.member !== undefined)
+  return isInvalid && !record?.trial && !siblings.some(({ state }) => state === 'current')
 }
 
 function rollbackOf(changes: readonly SettingChange[]): Diagnosis['rollback'] {
