@@ -177,7 +177,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       onError: (error) => report(config, explain(error)),
       onSync: (inSync) => notify(config, 'sync', inSync),
       onClose: (reason) => {
-        closedBy = reason ?? new MetastoreError('client-closed')
+        closedBy ??= reason ?? new MetastoreError('client-closed')
         config.stopped()
         void (rolling ?? reporter)?.close().then(removeFarewell)
       },

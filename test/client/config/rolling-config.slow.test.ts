@@ -302,3 +302,13 @@ test.for([undefined, false])('with rolling: %s, all get a change and keep it', a
     expect([config.value.pool, config.error]).toEqual([bad, undefined])
   expect(await storedText(fleet)).not.toContain('.rollout')
 })
+
+test('a version whose schema rejects the stable values names --promote', async () => {
+  const fleet = await Services.start({ schema: v.object({ pool: v.number() }), isCached: false })
+  await fleet.put('pool', 'large')
+  Object.assign(fleet.options, { schema: v.object({ pool: v.string() }) })
+  await fleet.add()
+  expect((await fleet.wait()).exitCode).toBe(1)
+  await fleet.clock.advance(90_000)
+  await expect(fleet.add()).rejects.toThrow('metastore instances instances/ --promote')
+})
