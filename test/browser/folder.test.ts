@@ -269,7 +269,7 @@ test('a halted rollout shows in the folder of the reports without any report', a
   await using visitor = await visitWithClock(browser, `${served.url}/#/keys/live/`)
   const summary = visitor.page.getByRole('region', { name: 'Instances' })
   await passTimeUntil(summary.getByRole('button', { name: `Undo revision ${version.id}` }))
-  expect(await summary.textContent()).toMatch(/vanished.*two were killed.*instances live\/ --retry/)
+  expect(await summary.textContent()).toMatch(/two were killed.*live\/ --retry.*vanished/)
 })
 
 test("a key's page counts only readable reports, and says when it may miss some", async () => {

@@ -232,7 +232,8 @@ describe('in production', () => {
   })
 
   test('the instances carry on after all members are restored from the backup', async () => {
-    const backedUp = () => shop.run('metastore export shop/settings/ --from "$CLUSTER/backups"')
+    const backedUp = () =>
+      shop.as('admin', 'metastore export shop/settings/ --from "$CLUSTER/backups"')
     await eventually(async () => (await backedUp()).output).toContain('"25"')
     await shop.stopMembers(...members)
     shop.loseData()
