@@ -35,9 +35,12 @@ export class Checkup {
   #status:
     | { readonly health: 'starting' | 'proven' }
     | { readonly health: 'ready'; readonly sinceMs: number }
-    | { readonly health: 'down'; readonly reason: string } = { health: 'starting' }
+    | { readonly health: 'down'; readonly reason: string; readonly livedMs: number } = {
+    health: 'starting',
+  }
   /** How long the last successful probe took. */
   #probeMs = 0
+  #beganMs: number | undefined
   #startMs: number | undefined
   #isSlow = false
   #hasPassed = false
@@ -62,6 +65,13 @@ export class Checkup {
   /** Why the program is down. It quotes no value. */
   get problem(): string | undefined {
     return this.#status.health === 'down' ? this.#status.reason : undefined
+  }
+
+  /** How long the program has run, or had when its failure began. A start that timed out has 0. */
+  get livedMs(): number {
+    if (this.#status.health === 'down') return this.#status.livedMs
+    const untilMs = this.#failingSinceMs ?? this.#options.clock.nowMs()
+    return untilMs - (this.#beganMs ?? untilMs)
   }
 
   /** How long the program took to pass its first probe. */
@@ -94,8 +104,8 @@ export class Checkup {
   }
 
   /** Records a failure that no probe has found. It does not call `onChange`. */
-  fail(reason: string): void {
-    this.#status = { health: 'down', reason }
+  fail(reason: string, livedMs = this.livedMs): void {
+    this.#status = { health: 'down', reason, livedMs }
   }
 
   /** The program has finished its job. It does not call `onChange`. */
@@ -113,6 +123,7 @@ export class Checkup {
     const { clock, probe, report, onChange } = this.#options
     const { signal } = this.#ended
     const beganMs = clock.nowMs()
+    this.#beganMs = beganMs
     const timed = async (): Promise<void> => {
       await this.#probe(signal).catch((error: unknown) => {
         if (!signal.aborted) this.#hasPassed = false
@@ -125,7 +136,7 @@ export class Checkup {
     const onFirstFailure = (reason: string): void => report(`not ready yet: ${reason}`)
     const readiness = readinessOf({ ...this.#options, probe: probe && timed, onFirstFailure })
     await readiness(undefined, signal, (reason) => {
-      this.fail(reason)
+      this.fail(reason, 0)
       onChange()
     })
     if (signal.aborted) return

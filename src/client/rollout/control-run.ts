@@ -1,10 +1,18 @@
 import type { Checkup } from './checkup.js'
 import { isServing, type MemberFailure } from './state/member-status.js'
 
+/** The same cause takes a little more or less time to stop each run. */
+const slack = { factor: 1.25, ms: 2000 }
+
 type State =
   | { readonly kind: 'none' }
-  /** The program has failed in a trial, and is starting with the stable values. */
-  | { readonly kind: 'running'; readonly trial: number; readonly reason: string }
+  /** The program has failed in a trial, and now runs with the stable values. */
+  | {
+      readonly kind: 'running'
+      readonly trial: number
+      readonly reason: string
+      readonly dueMs: number
+    }
   | { readonly kind: 'done'; readonly failure: MemberFailure }
 
 /** An instance's last failure in a trial, and the start with the stable values that it is compared with. */
@@ -17,7 +25,7 @@ export class ControlRun {
     const state = this.#state
     if (state.kind === 'none') return undefined
     if (state.kind === 'done') return state.failure
-    return { trial: state.trial, reason: state.reason, stableFailsToo: false }
+    return { trial: state.trial, reason: state.reason }
   }
 
   /** While it runs, how long it should take. A much slower start has been waiting for something else. */
@@ -30,8 +38,14 @@ export class ControlRun {
     return failure?.trial === trial?.id ? failure : undefined
   }
 
-  begin(trial: number, reason: string): void {
-    this.#state = { kind: 'running', trial, reason }
+  /** @param livedMs how long the failed run lasted. A program can be ready before it gives up on a database. */
+  begin(trial: number, reason: string, livedMs: number): void {
+    this.#state = {
+      kind: 'running',
+      trial,
+      reason,
+      dueMs: livedMs && livedMs * slack.factor + slack.ms,
+    }
   }
 
   /** Records a failure that gets no control run. */
@@ -43,7 +57,10 @@ export class ControlRun {
   observe(checkup: Checkup): void {
     const serves = isServing(checkup)
     if (serves) this.#usualMs = checkup.startMs
-    if (serves || checkup.isSlow || checkup.health === 'down') this.end(!serves)
+    if (this.#state.kind !== 'running') return
+    const hasLasted = checkup.health === 'proven' || checkup.livedMs >= this.#state.dueMs
+    if (serves && checkup.isHealthy && hasLasted) this.end(false)
+    else if (checkup.isSlow || checkup.health === 'down') this.end(true)
   }
 
   /** Does nothing unless it is running. */

@@ -21,7 +21,12 @@ import type { KeyRange } from '../keys.js'
 import type { Member } from './state/fleet-members.js'
 import { isSameState, parseReport, type SettingsState, stateOf } from './state/instance-report.js'
 import { recordName, rolloutFolder } from './state/rollout-keys.js'
-import { encodeRecord, parseRecord, type RolloutRecord } from './state/rollout-record.js'
+import {
+  encodeRecord,
+  parseRecord,
+  type RolloutRecord,
+  recordLimits,
+} from './state/rollout-record.js'
 
 /** A proxy can hide a restore, after which a watch misses changes, so the keys are also polled. */
 const recheckMs = 30_000
@@ -244,6 +249,7 @@ export class FleetKeys {
     const name = key.toString().slice(this.#folder.length)
     // A copy without a lease would never be updated, and a nested folder belongs to another fleet.
     if (lease === 0n || name.includes('/')) return undefined
+    if (JSON.stringify(name).length > recordLimits.name) return undefined
     const parsed = parseReport(value.toString())
     if (!('report' in parsed) || !this.#isOwn(parsed.report)) return undefined
     const { member, exited = false, running } = parsed.report

@@ -267,9 +267,10 @@ export class Follower<Values> {
       if (seen === 'starting' && !this.#isOnTrial(run))
         reporter.fail(choice.snapshot, { reason: problem })
       run.seen = 'down'
+      this.#recoveredIn = undefined
     }
     if (this.#isStable(run)) this.#control.observe(checkup)
-    else this.#control.end(false)
+    else this.#control.end(true)
     if (!isServing(checkup) || seen === 'serving') return
     run.seen = 'serving'
     const trial = this.#view?.record.trial
@@ -287,7 +288,7 @@ export class Follower<Values> {
     const invitation = record.invited.find(({ instance }) => instance === reporter.name)
     if (trial && invitation && known?.kind === 'invalid' && !this.#control.failureIn(trial)) {
       const reason = 'the values are not valid for this instance; see its log'
-      this.#control.skip({ trial: trial.id, reason, stableFailsToo: false })
+      this.#control.skip({ trial: trial.id, reason, stableFailsToo: this.stable === undefined })
     }
     // An instance that has failed in the trial waits for the coordinator to notice.
     const target = this.#control.failureIn(trial) ? undefined : choiceOf(known)
@@ -334,7 +335,7 @@ export class Follower<Values> {
     if (trial && isRunning(trial) && this.#isOnTrial(run) && !this.#control.failureIn(trial)) {
       if (stable === undefined)
         this.#control.skip({ trial: trial.id, reason, stableFailsToo: true })
-      else this.#control.begin(trial.id, reason)
+      else this.#control.begin(trial.id, reason, run.checkup.livedMs)
     }
     if (stable === undefined || this.#has(run, stable)) return undefined
     report(`revision ${revision} has failed: ${reason}`)
@@ -352,7 +353,7 @@ export class Follower<Values> {
       probe: probe && ((signal) => probe(choice.values, signal)),
       isWatched: () => {
         const trial = this.#view?.record.trial
-        return (trial !== undefined && trial.stage.name !== 'halted') || this.#isOnTrial(run)
+        return trial !== undefined && (trial.stage.name !== 'halted' || !this.#isStable(run))
       },
       onChange: () => this.#update(),
     })
@@ -388,11 +389,12 @@ export class Follower<Values> {
     const isOnTrial = run !== undefined && this.#isOnTrial(run)
     const health = run?.checkup.health ?? 'waiting'
     const leftMs = isOnTrial && trial?.stage.name === 'baking' ? run.checkup.bakeLeftMs : undefined
+    const lost = isRunning(trial) && view?.trial?.kind === 'lost' ? trial?.version : undefined
     return {
       health: health === 'proven' && !isOnTrial ? 'ready' : health,
       runs,
       accepts: this.#accepts,
-      refuses: view?.stable.kind === 'usable' ? undefined : stable?.id,
+      refuses: (lost ?? (view?.stable.kind === 'usable' ? undefined : stable))?.id,
       failure: this.#control.failure,
       recoveredIn: this.#recoveredIn,
       bakeLeftMs: leftMs && Math.ceil(leftMs / bakeStepMs) * bakeStepMs,
@@ -419,8 +421,10 @@ export class Follower<Values> {
     return this.#has(run, this.stable)
   }
 
+  /** As the coordinator sees it, so cached values that stand in for the stable ones do not count. */
   #isOnTrial(run: Run<Values>): boolean {
-    return this.#has(run, choiceOf(this.#view?.trial)) && !this.#isStable(run)
+    const view = this.#view
+    return this.#has(run, choiceOf(view?.trial)) && !this.#has(run, choiceOf(view?.stable))
   }
 
   async #valuesOf(snapshot: PrefixSnapshot, live = this.#live): Promise<Values | undefined> {

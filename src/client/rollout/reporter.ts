@@ -105,7 +105,8 @@ export class Reporter {
     const { host, pid, nonce } = options.identity ?? newIdentity()
     this.#options = options
     this.#clock = options.connection.clock
-    this.name = `${host}-${pid}-${nonce}`
+    // A fleet ignores a name that is too long for its record.
+    this.name = `${host.slice(0, 200)}-${pid}-${nonce}`
     this.#key = under + this.name
     this.#identity = { host, pid, prefixes, exact }
   }

@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { Mutex } from '../../base/async/mutex.js'
+import { toByteString } from '../../base/encoding/bytes.js'
 import { changeRevisionOf, hasShrunkSince } from '../config/change-revision.js'
 import { hasSameContents, type PrefixSnapshot } from '../config/prefix-snapshot.js'
 import type { FleetKeys, RecordReading } from './fleet-keys.js'
@@ -105,5 +106,19 @@ export function compareStored(stored: PrefixSnapshot, view: RecordView<unknown>)
     const isSame = snapshot ? hasSameContents(stored, snapshot) : isSameState(state, version?.state)
     return version && isSame ? version.id : []
   })
-  return { state, sameAs }
+  // A cached snapshot does not say which keys are leased, so the stored keys do.
+  const entries = stored.layers.flat()
+  const leased = new Set(
+    entries.flatMap(({ key, isLeased }) => (isLeased ? toByteString(key) : [])),
+  )
+  const unleased = (snapshot: PrefixSnapshot): PrefixSnapshot => ({
+    ...snapshot,
+    layers: snapshot.layers.map((layer) =>
+      layer.filter(({ key, isLeased }) => !(isLeased ?? leased.has(toByteString(key)))),
+    ),
+  })
+  const alike = versions.flatMap(({ version, snapshot }) =>
+    version && snapshot && hasSameContents(unleased(stored), unleased(snapshot)) ? version.id : [],
+  )
+  return { state, sameAs, alike }
 }

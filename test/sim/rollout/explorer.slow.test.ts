@@ -10,6 +10,11 @@ const scenarios = [
   [1, '5 ready brief etcd restricted: set a good, guard, sleep 3, outage 35, cut oldest 70'],
   [1, '3 ready brief schema node: prepare, sleep 3, migrate'],
   [1, '2 ready brief: set a crash, sleep 5, promote, sleep 20, set a good, sleep 20, crash last'],
+  [1, '4 needy slow: database 100, set a good, guard'],
+  [1, '4 ready brief schema: set a invalid, sleep 5, promote, sleep 5, reset'],
+  [1, '4 ready: rotate 200, sleep 5, set a good, wait'],
+  [1, '4 ready: rotate 200, sleep 5, set a crash, wait, sleep 50, term oldest'],
+  [1, '4 ready uncached: rotate 50, sleep 5, set a good, sleep 40, compact, scale 5'],
   [3076, '4 ready brief slow eager: set ab good, upgrade'],
 ] as const
 

@@ -54,13 +54,20 @@ export class Fleet implements Surroundings {
     await this.clock.complete(this.server.store.txn({ success }, asProgram))
   }
 
-  /** Writes `l`, always with the same value, and lets it expire. */
-  async lease(ttl: number): Promise<void> {
+  /** Writes `l`, and lets it expire. */
+  async lease(ttl: number, value = 'good-0'): Promise<void> {
     const { store } = this.server
-    const { id: lease } = await this.clock.complete(store.leaseGrant({ ttl }, asProgram))
-    const put = { key: Buffer.from(storedKey('l')), value: Buffer.from('good-0'), lease }
-    await this.clock.complete(store.put(put, asProgram))
+    const { id: lease } = await store.leaseGrant({ ttl }, asProgram)
+    const put = { key: Buffer.from(storedKey('l')), value: Buffer.from(value), lease }
+    await store.put(put, asProgram)
     this.ledger.disturb('lease', undefined, (ttl + 2) * 1000)
+  }
+
+  /** Gives `l` a new value every 40 s. */
+  rotate(durationMs: number): void {
+    this.ledger.disturb('lease', undefined, durationMs)
+    for (let delayMs = 0; delayMs < durationMs; delayMs += 40_000)
+      this.clock.schedule(delayMs, () => void this.lease(45, `good-${++this.serial}`))
   }
 
   async compact(): Promise<void> {

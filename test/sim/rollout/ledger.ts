@@ -71,6 +71,7 @@ export interface Disturbance extends Period {
 export interface Trial extends Period {
   readonly id: number
   readonly change: Change
+  readonly repeats: number
   /** When each process was first admitted. */
   readonly admitted: Map<Life, number>
   stage: string
@@ -147,7 +148,12 @@ export class Ledger {
     if (current?.id !== trial?.id) {
       if (current) current.toMs = atMs
       const period = { fromMs: atMs, toMs: Infinity, admitted: new Map(), stage: '' }
-      current = trial && { id: trial.id, change: changeOf(trial.version), ...period }
+      current = trial && {
+        id: trial.id,
+        change: changeOf(trial.version),
+        repeats: trial.repeats,
+        ...period,
+      }
       if (current) this.trials.push(current)
     }
     this.decisions.push({ atMs, stable: changeOf(stable), trial: current })

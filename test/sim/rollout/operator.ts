@@ -10,7 +10,7 @@ import { checkPassedWait } from './guarantee.js'
 import { type Life, type Period, seconds } from './ledger.js'
 import type { Pod } from './pod.js'
 import type { User } from './server.js'
-import { badKeys, reportPrefix } from './values.js'
+import { badKeys, reportPrefix, unleasedIdOf } from './values.js'
 import { checkUndo } from './verdict-rules.js'
 
 /** Runs the commands of a deploy, and checks that the fleet gets on once the faults have stopped. */
@@ -89,12 +89,14 @@ export class Operator {
   private async expectArrival(): Promise<void> {
     const { fleet } = this
     const { ledger } = fleet
-    const { id } = ledger.stored
+    const { id, values } = ledger.stored
     const isHalted = () => {
       const { change, stage } = ledger.record?.trial ?? {}
       // A pause ends once the fleet is healthy, which it cannot be with bad stable values.
       return (
-        change?.id === id && (stage === 'halted' || (stage === 'paused' && this.lacksGoodStable()))
+        change &&
+        unleasedIdOf(change.values) === unleasedIdOf(values) &&
+        (stage === 'halted' || (stage === 'paused' && this.lacksGoodStable()))
       )
     }
     for (let retries = 0; retries <= 2; retries++) {

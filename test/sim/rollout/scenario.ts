@@ -72,6 +72,7 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
   // In a third of the seeds, the programs are jobs that finish amid the other steps.
   for (let count = pick([0, 0, 0, 0, 1, 2]); count > 0; count--)
     drawn.splice(1 + below(drawn.length), 0, ...draw(pick(['finish', 'batches', 'batches'])))
+  if (below(12) === 0) drawn.splice(below(drawn.length), 0, 'rotate 100')
   return scenario
 }
 

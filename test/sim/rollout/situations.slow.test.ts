@@ -1,11 +1,14 @@
 // Incidents that users have met, with the outcome that they expect. The explorer's rules hold throughout.
 
 import { expect, test } from 'vitest'
+import { asProgram } from '../../../src/base/caller.js'
+import { recordLimits } from '../../../src/client/rollout/state/rollout-record.js'
 import { withFleet } from './explore.js'
 import { checkGuarantee } from './guarantee.js'
 import { Operator } from './operator.js'
 import { parseScenario } from './scenario.js'
 import { steps } from './steps.js'
+import { reportPrefix } from './values.js'
 import { checkVerdicts } from './verdict-rules.js'
 
 /** Returns what all programs run in the end, what is stored, and each trial's last stage or cause. */
@@ -42,7 +45,7 @@ test.for([
   ],
   [
     'a program is killed once with a good change, and the operator retries',
-    '3 ready: set a good, sleep 3, crash last, sleep 5, term last, sleep 10, retry',
+    '3 ready: set a good, sleep 3, crash last, sleep 10, term last, sleep 10, retry',
     second,
     'failed spreading',
   ],
@@ -116,3 +119,37 @@ test.for([
 ])('a bad change leaves the fleet on the stable values if %s', async ([, text, stored, trials]) => {
   expect(await outcomeOf(text)).toEqual({ running: first, stored, trials })
 })
+
+test.for([
+  ['good', 0],
+  ['crash', 1],
+] as const)('a wait for a %s change ends while a leased key keeps changing', ([kind, exitCode]) =>
+  withFleet(1, { size: 4, features: ['ready'] }, async (fleet) => {
+    const { clock, ledger } = fleet
+    fleet.rotate(600_000)
+    await fleet.write({ a: kind })
+    // The key has changed again before the wait begins.
+    await clock.advance(45_000)
+    const result = await clock.complete(new Operator(fleet).wait(300_000), 310_000)
+    expect(result).toMatchObject({ exitCode })
+    expect(result.durationMs).toBeLessThan(150_000)
+    await clock.advance(90_000)
+    expect(ledger.runs.filter(({ behaviour }) => behaviour === 'crash')).toHaveLength(exitCode)
+  }),
+)
+
+test('a report with a very long name is not invited', () =>
+  withFleet(1, { size: 1, features: ['ready', 'brief'] }, async (fleet) => {
+    const { clock, ledger, server } = fleet
+    const key = Buffer.from(reportPrefix + fleet.pods[0].life.record.name)
+    const [{ value, lease }] = (await clock.complete(server.store.range({ key }, asProgram))).kvs
+    const forged = {
+      key: Buffer.from(reportPrefix + 'x'.repeat(recordLimits.length)),
+      value,
+      lease,
+    }
+    await clock.complete(server.store.put(forged, asProgram))
+    await fleet.write({ a: 'good' })
+    await fleet.settle()
+    expect(ledger.stable.id).toBe(second)
+  }))

@@ -33,10 +33,16 @@ export const steps: Record<string, Step> = {
   unset: step(1, [], ({ fleet }) => fleet.write({ b: undefined })),
   /** Writes the stable values, as an undo does. */
   revert: step(3, [], ({ fleet }) => fleet.restore(fleet.ledger.stable.values)),
+  /** Writes the first values, even after a promotion. */
+  reset: step(0, [], ({ fleet }) => fleet.restore(fleet.ledger.changes[0].values)),
   /** Writes `a` with the value that it has. */
   rewrite: step(1, [], ({ fleet }) => fleet.restore(fleet.ledger.stored.values, ['a'])),
   /** Writes the leased key, which expires after that long. */
-  lease: step(2, ['seconds'], ({ fleet }, seconds) => fleet.lease(Number(seconds))),
+  lease: step(2, ['seconds'], ({ fleet }, seconds) =>
+    fleet.clock.complete(fleet.lease(Number(seconds))),
+  ),
+  /** For that long, beside the next steps, the leased key keeps changing its value. */
+  rotate: step(0, ['seconds'], ({ fleet }, seconds) => fleet.rotate(Number(seconds) * 1000)),
   /** Writes the value that only the later versions accept. */
   prepare: step(1, [], ({ fleet }) => fleet.write({ n: 'next' })),
   sleep: step(0, ['seconds'], ({ fleet }, seconds) => fleet.clock.advance(Number(seconds) * 1000)),

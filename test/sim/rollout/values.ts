@@ -22,6 +22,7 @@ export const brokenVersion = 0
 export const prefixOf = (key: string) => prefixes[key < 'x' ? 0 : 1]
 export const storedKey = (key: string) => `${prefixOf(key)}${key}`
 export const idOf = (values: Values) => keys.flatMap((key) => values[key] ?? []).join(' ')
+export const unleasedIdOf = (values: Values) => idOf({ ...values, l: undefined })
 
 function kindOf(values: Values, key: string, version: number): Kind {
   if (key === 'n') return version === (values.n === undefined ? 3 : 1) ? 'crash' : 'good'

@@ -1,7 +1,7 @@
 // A good change can halt, but only after what the record says has really happened.
 
-import { type Ledger, type Life, overlaps, seconds, type Trial } from './ledger.js'
-import { failsSchema } from './values.js'
+import { type Ledger, type Life, overlaps, type Run, seconds, type Trial } from './ledger.js'
+import { failsSchema, unleasedIdOf } from './values.js'
 
 /** The first, and three repetitions. */
 const maxTrials = 4
@@ -17,9 +17,28 @@ export function checkVerdicts(ledger: Ledger): void {
       ledger.violate('liveness, a return to the stable values gets a trial', detail)
     if (countTrials(ledger, trial) > maxTrials)
       ledger.violate('line 2, a change gets a fifth trial without a retry', detail)
+    if (isForLeasedKey(ledger, trial))
+      ledger.violate('liveness, a leased key replaces a trial', detail)
     if (halt && !hasCause(ledger, trial))
       ledger.violate(`liveness, a trial halts as ${halt.cause} without cause`, detail)
   }
+}
+
+/** Whether it replaces the trial of an unleased change, although only the leased key has changed since. */
+function isForLeasedKey(ledger: Ledger, trial: Trial): boolean {
+  const { fromMs, repeats } = trial
+  const previous = ledger.trials[ledger.trials.indexOf(trial) - 1]
+  if (previous?.toMs !== fromMs || repeats > 0) return false
+  const isAlike = ({ values }) => unleasedIdOf(values) === unleasedIdOf(previous.change.values)
+  const { revision } = previous.change
+  return (
+    ledger.changes.every(
+      (each) => each.revision < revision || each.atMs > fromMs || isAlike(each),
+    ) &&
+    !ledger.decisionsIn(fromMs, fromMs).some(({ stable }) => isAlike(stable)) &&
+    !ledger.retries.some((each) => overlaps(each, fromMs)) &&
+    !ledger.compactions.some((each) => each.revision > revision && each.atMs <= fromMs)
+  )
 }
 
 /** The trials in a row that this change has had without a retry, up to this one. */
@@ -34,7 +53,9 @@ function hasCause(ledger: Ledger, trial: Trial): boolean {
   const { cause, by, atMs } = trial.halt
   if (cause === 'failed') return isRejected(ledger, trial, by) || hasFailedAlone(ledger, trial, by)
   if (cause === 'inconclusive') {
-    const same = ledger.trials.filter(({ change }) => change.id === trial.change.id)
+    const same = ledger.trials.filter(
+      ({ change }) => unleasedIdOf(change.values) === unleasedIdOf(trial.change.values),
+    )
     return same.indexOf(trial) + 1 >= maxTrials
   }
   let lost = 0
@@ -62,15 +83,26 @@ function isRejected({ setup }: Ledger, { change }: Trial, { pod }: Life): boolea
   return setup.has('schema') && failsSchema(change.values, pod.version)
 }
 
-/** Whether the process failed with the change, and then started up with other values. */
+/** Whether the process failed with the change, and then lasted as long with other values, or for the bake time. */
 function hasFailedAlone({ setup }: Ledger, { change, halt }: Trial, { runs }: Life): boolean {
   return runs.some((run, at) => {
     const hasFailed =
       ['exited', 'starved', 'killed'].includes(run.ending) ||
       run.behaviour === 'hang' ||
       run.failedProbes.length > 0
-    const isControl = ({ id, passedMs, startMs }) =>
-      id !== change.id && (setup.has('ready') ? passedMs : startMs) <= halt.atMs
+    const failedMs = Math.min(run.endMs, ...run.failedProbes)
+    const livedMs = run.behaviour === 'hang' ? 0 : Math.min(failedMs - run.startMs, setup.bakeMs)
+    const isControl = ({ id, passedMs, readyMs, startMs, endMs, ending }: Run) => {
+      if (id === change.id) return false
+      if (ending === 'finished' && endMs <= halt.atMs) return true
+      // A start that timed out need not be outlived.
+      if (setup.has('ready') && run.passedMs === undefined) return passedMs <= halt.atMs
+      const untilMs = Math.min(endMs, halt.atMs)
+      const hasStarted = setup.has('ready')
+        ? passedMs <= untilMs
+        : run.ending !== 'starved' || readyMs <= untilMs
+      return hasStarted && untilMs - startMs >= livedMs
+    }
     return run.id === change.id && hasFailed && runs.slice(at + 1).some(isControl)
   })
 }

@@ -80,7 +80,6 @@ function candidatesOf(record: RolloutRecord, members: readonly Member[]): Member
       // An unhealthy program gives up its values only in a wave, so an outage cannot restart them all.
       return [...down(ahead), ...behind]
     case 'checking':
-      return []
     case 'paused':
       return hasRecovered(trial, members) ? down(behind) : []
     case 'halted':

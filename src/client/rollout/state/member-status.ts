@@ -22,8 +22,8 @@ export interface MemberFailure {
   readonly trial: number
   /** Quotes no value. */
   readonly reason: string
-  /** Whether the instance has failed with the stable values since. */
-  readonly stableFailsToo: boolean
+  /** Whether the instance has failed with the stable values since. Absent until that is known. */
+  readonly stableFailsToo?: boolean | undefined
 }
 
 /** The numbers are IDs from the fleet's record, as the instance last saw it. */
@@ -33,7 +33,7 @@ export interface MemberStatus {
   readonly runs: readonly number[]
   /** The invitation that the instance has accepted, until it has switched. */
   readonly accepts?: number | undefined
-  /** A stable version that it cannot read, or that fails its schema. */
+  /** A version to switch to that it cannot read, or a stable one that fails its schema. */
   readonly refuses?: number | undefined
   readonly failure?: MemberFailure | undefined
   /** The trial after whose failure the program has become ready. */
@@ -77,6 +77,6 @@ function isMember(json: unknown): json is MemberStatus {
       (isObject(failure) &&
         isCount(failure.trial) &&
         isText(failure.reason) &&
-        typeof failure.stableFailsToo === 'boolean'))
+        typeof (failure.stableFailsToo ?? false) === 'boolean'))
   )
 }

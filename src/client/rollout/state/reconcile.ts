@@ -22,6 +22,8 @@ export interface StoredValues {
   readonly state: SettingsState
   /** The IDs of the record's versions that have the same keys and values. */
   readonly sameAs: readonly number[]
+  /** The IDs of those that differ at most in leased keys. */
+  readonly alike: readonly number[]
 }
 
 export interface Facts {
@@ -43,7 +45,7 @@ export function firstRecord(prefixes: readonly string[], stable: Version): Rollo
 export function reconcile(record: RolloutRecord, facts: Facts): RolloutRecord {
   const { members, stored, nextId } = facts
   const judged = judge(record, facts)
-  const followed = stored ? follow(judged, stored, nextId) : judged
+  const followed = stored ? follow(judged, stored, facts) : judged
   const versionOf = ({ trial }: RolloutRecord): number | undefined => trial?.version.id
   // A start is not cut short by a newer change, but nobody else is admitted to the old one.
   const isBusy = members.some((each) => isSwitching(each) && judged.wave.includes(each.name))
@@ -109,32 +111,35 @@ function withPioneers(record: RolloutRecord, members: readonly Member[]): Rollou
   return { ...record, trial: { ...trial, pioneers } }
 }
 
-/** The change is at fault only if the instance that failed becomes ready while the stable values work. */
+/** The change is at fault only if the instance that failed lasts with the stable values, or rejects it outright. */
 function check(
   { stable }: RolloutRecord,
-  { version, repeats }: Trial,
+  { repeats }: Trial,
   failure: Failure,
   members: readonly Member[],
 ): Stage | undefined {
   const failed = members.find(({ name }) => name === failure.instance)
+  const stableFailsToo = failed?.failure?.stableFailsToo
   const isInconclusive =
     failed === undefined ||
-    failed.failure?.stableFailsToo ||
-    (failed.hasLeft && !isServing(failed)) ||
+    (stableFailsToo ?? failed.hasLeft) ||
     liveOf(members).some((each) => each.health === 'down' && runs(each, stable))
   if (isInconclusive) {
     return repeats < maxRepeats
       ? { name: 'paused', failure }
       : { name: 'halted', cause: 'inconclusive', failure }
   }
-  const isBack = isServing(failed) && !runs(failed, version)
-  return isBack ? { name: 'halted', cause: 'failed', failure } : undefined
+  return stableFailsToo === false ? { name: 'halted', cause: 'failed', failure } : undefined
 }
 
 /** Makes the stored values the subject of the record: its stable version, or that of its trial. */
-function follow(record: RolloutRecord, stored: StoredValues, nextId: number): RolloutRecord {
+function follow(
+  record: RolloutRecord,
+  stored: StoredValues,
+  { members, nextId }: Facts,
+): RolloutRecord {
   const { stable, trial } = record
-  const { state, sameAs } = stored
+  const { state, sameAs, alike } = stored
   const newest = trial?.version.state ?? stable.state
   // Another coordinator may have seen a change that this one has yet to receive.
   if (isSameState(state, newest) || state.revision < newest.revision) return record
@@ -142,9 +147,21 @@ function follow(record: RolloutRecord, stored: StoredValues, nextId: number): Ro
   if (trial && sameAs.includes(trial.version.id)) {
     return { ...record, trial: { ...trial, version: { ...trial.version, state } } }
   }
-  if (!sameAs.includes(stable.id)) return begin(record, { id: nextId, state }, nextId)
-  const undone = trial ? { ...record, trial: undefined, invited: [], wave: [] } : record
-  return { ...undone, stable: { ...stable, state } }
+  if (sameAs.includes(stable.id)) {
+    const undone = trial ? { ...record, trial: undefined, invited: [], wave: [] } : record
+    return { ...undone, stable: { ...stable, state } }
+  }
+  const version = { id: nextId, state }
+  // Leased keys can change faster than a trial ends, so they neither restart one nor lift a halt.
+  if (trial && alike.includes(trial.version.id)) {
+    const { name } = trial.stage
+    if (name === 'paused' || (name === 'halted' && !alike.includes(stable.id))) {
+      return { ...record, trial: { ...trial, version } }
+    }
+    const isCompacted = liveOf(members).some(({ refuses }) => refuses === trial.version.id)
+    if (name !== 'halted' && !isCompacted) return record
+  }
+  return begin(record, version, nextId)
 }
 
 /** Ends a trial that has succeeded, or repeats one that is paused. */

@@ -9,8 +9,8 @@ import { isState, normalizedState, type SettingsState } from './instance-report.
 import { type Fields, isCount, isListOf, isObject, isText } from './json-fields.js'
 import { maxReasonBytes } from './member-status.js'
 
-/** `length` counts UTF-16 code units. `wave` also limits the invitations. */
-export const recordLimits = { length: 131_072, wave: 250 }
+/** `length` counts UTF-16 code units. `wave` includes the invitations. `name` is that of a report, as JSON. */
+export const recordLimits = { length: 131_072, wave: 250, name: 250 }
 
 /** How often an inconclusive trial begins again. */
 export const maxRepeats = 3
@@ -34,7 +34,7 @@ export interface Failure {
 const haltCauses = ['failed', 'lost', 'inconclusive'] as const
 
 /**
- * - `failed`: an instance failed with the change, and then became ready without it.
+ * - `failed`: an instance failed with the change, and then lasted without it.
  * - `lost`: two admitted instances vanished.
  * - `inconclusive`: the stable values failed too, in each repetition of the trial.
  */

@@ -48,7 +48,7 @@ describe('a bad change', () => {
       await t.set('late-9')
       await t.perform('sleep 10, outage 60, sleep 50')
       expect(t.serving()).toEqual([old])
-      await t.pass(30)
+      await t.pass(50)
       expect([t.serving(), t.starts('late-9'), await t.stage()]).toEqual([[old], 1, 'failed'])
     }))
 

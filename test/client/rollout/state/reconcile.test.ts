@@ -37,11 +37,11 @@ const member = (name: string, status: Partial<Member> = {}): Member => ({
   ...status,
 })
 const ahead = (name: string, status = {}) => member(name, { runs: [2], ...status })
-const failed = (status = {}, stableFailsToo = false) =>
+const failed = (status = {}, stableFailsToo?: boolean) =>
   member('a', { failure: { trial: 3, reason: 'it exited', stableFailsToo }, ...status })
 const fleetOf = (size: number) => Array.from({ length: size }, (_, at) => member(`m${at}`))
 const storedAt = (revision: number, ...sameAs: number[]) => ({
-  stored: { state: stateAt(revision), sameAs },
+  stored: { state: stateAt(revision), sameAs, alike: sameAs },
 })
 
 function next(record: RolloutRecord, members: Member[], facts: Partial<Facts> = {}) {
@@ -67,7 +67,15 @@ test.for<[string, RolloutRecord, Member[], string]>([
   ['vanishes after its wave', trying(spreading, [], { pioneers: ['a'], lost: 1 }), [], 'lost'],
   ['leaves cleanly', trying(baking, ['a'], { lost: 1 }), [ahead('a', { hasLeft: true })], 'baking'],
   ['fails', trying(spreading, ['a']), [failed({ health: 'starting' })], 'checking'],
-  ['is ready without the change', trying(checking), [failed()], 'failed'],
+  ['is ready without the change', trying(checking), [failed()], 'checking'],
+  ['lasts without the change', trying(checking), [failed({}, false)], 'failed'],
+  ['stops before that', trying(checking), [failed({ hasLeft: true })], 'paused'],
+  [
+    'rejects it while down',
+    trying(baking),
+    [failed({ health: 'down', runs: [] }, false)],
+    'failed',
+  ],
   ['fails without it too', trying(checking), [failed({}, true)], 'paused'],
   ['vanishes during that check', trying(checking), [], 'paused'],
   ['fails beside another', trying(checking), [failed(), member('c', { health: 'down' })], 'paused'],
@@ -76,6 +84,19 @@ test.for<[string, RolloutRecord, Member[], string]>([
 ])('the stage after the admitted instance %s', ([, record, members, expected]) => {
   const { stage } = next(record, [member('b'), ...members]).trial
   expect(stage.name === 'halted' ? stage.cause : stage.name).toBe(expected)
+})
+
+test.for<[string, Stage, number[], Member, number, number]>([
+  ['waits for a running trial', baking, [2], member('a'), 3, 2],
+  ['waits for a check', checking, [1, 2], failed(), 3, 2],
+  ['replaces a trial that an instance cannot read', baking, [2], member('a', { refuses: 2 }), 9, 9],
+  ['joins a paused trial', paused, [2], member('a'), 3, 9],
+  ['joins a halted trial', halted, [2], member('a'), 3, 9],
+  ['replaces a halted trial of leased keys', halted, [1, 2], member('a'), 9, 9],
+])('a change to leased keys %s', ([, stage, alike, instance, id, version]) => {
+  const stored = { state: stateAt(5), sameAs: [], alike }
+  const { trial } = next(trying(stage), [instance], { stored })
+  expect(trial).toMatchObject({ id, version: { id: version } })
 })
 
 test('a pause ends once all are ready, and one has recovered or the fleet is quiet', () => {
