@@ -235,7 +235,7 @@ test('a rollout shows its stage, the time left and the cause of a halt', async (
   const tried = await read()
   await record(tried, { name: 'baking' })
   await report(tried, 45_000)
-  await passTimeUntil(summary.getByText(`trial of revision ${bad} baking, 45 s left`))
+  await passTimeUntil(summary.getByText(`trial of revision ${bad} baking, at most 45 s left`))
   const failure = { reason: markup, instance: 'a-1-0123abcd' }
   await report(stable)
   await record(tried, { name: 'paused', failure })

@@ -3,6 +3,7 @@ import {
   CancelSource,
   withLinkedSource,
 } from '../../base/async/cancel-signal.js'
+import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { Retries } from '../concurrency/index.js'
 import type { PrefixSnapshot } from '../config/prefix-snapshot.js'
@@ -121,7 +122,7 @@ export class FleetLink<Values> {
     signal: CancelSignal,
     onDenied?: () => void,
   ): Promise<void> {
-    const { clock, onWarning } = this.#options
+    const { clock, under, onWarning } = this.#options
     const retries = new Retries({ clock }, signal, { backoff, resetAfterMs: backoff.maxMs })
     while (!signal.aborted) {
       try {
@@ -129,7 +130,11 @@ export class FleetLink<Values> {
       } catch (error) {
         if (signal.aborted || hasCode(error, 'client-closed')) return
         if (!isOutage(error)) {
-          const warning = `cannot take part in rollouts, retrying: ${messageOf(error)}`
+          // Reads, writes and watches are denied in different words, which would each be a warning.
+          const problem = hasCode(error, 'permission-denied')
+            ? `permission denied; this needs read and write access to ${quote(under)}`
+            : messageOf(error)
+          const warning = `cannot take part in rollouts, retrying: ${problem}`
           if (warning !== this.#lastWarning) onWarning(warning)
           this.#lastWarning = warning
           onDenied?.()

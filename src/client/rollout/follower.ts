@@ -11,7 +11,7 @@ import { FleetLink } from './fleet-link.js'
 import { loneFleetCheck } from './lone-fleet.js'
 import type { Probe } from './readiness.js'
 import type { Departure, Reporter } from './reporter.js'
-import { isServing, type MemberStatus } from './state/member-status.js'
+import { invalidValuesReason, isServing, type MemberStatus } from './state/member-status.js'
 import { isRunning, type RolloutRecord } from './state/rollout-record.js'
 import { type Choice, choiceOf, type RecordView } from './versions.js'
 
@@ -287,7 +287,7 @@ export class Follower<Values> {
     const known = trial ? view.trial : view.stable
     const invitation = record.invited.find(({ instance }) => instance === reporter.name)
     if (trial && invitation && known?.kind === 'invalid' && !this.#control.failureIn(trial)) {
-      const reason = 'the values are not valid for this instance; see its log'
+      const reason = invalidValuesReason
       this.#control.skip({ trial: trial.id, reason, stableFailsToo: this.stable === undefined })
     }
     // An instance that has failed in the trial waits for the coordinator to notice.

@@ -105,6 +105,11 @@ export const commandRemedies = {
     commands: ({ reports }) => [`metastore instances ${reports} --promote`],
     text: ([promote]) => `to make those stable, run: ${promote}`,
   }),
+  'promote-for-new-version': destructive<'command'>({
+    commands: ({ command }) => [command],
+    text: ([promote]) =>
+      `If a new version of the service needs them, deploy it and run: ${promote}`,
+  }),
   'accept-described-loss': destructive<'command'>({
     commands: ({ command }) => [command],
     text: ([accept]) => `to continue with the surviving records: ${accept}`,

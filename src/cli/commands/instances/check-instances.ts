@@ -6,9 +6,9 @@ import { rejectionsOf } from '../../../client/rollout/state/rejections.js'
 import { changeNotesOf } from './change-notes.js'
 import { promoteStored, retryTrials } from './edit-records.js'
 import { type Finding, findUndo } from './find-undo.js'
-import { jsonOf, linesOf, warningsOf } from './instances-output.js'
+import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
 import { undoRejected } from './undo-on-reject.js'
-import { haltProblem } from './wait-verdict.js'
+import { checkProblem } from './wait-verdict.js'
 import { type Wait, watchInstances } from './watch-instances.js'
 
 export type { Wait }
@@ -24,7 +24,9 @@ export interface InstancesRequest {
   readonly retry?: boolean | undefined
   /** First makes the stored values stable. */
   readonly promote?: boolean | undefined
-  /** Fails while a trial is halted. */
+  /** Receives the lines for stdout that say what a retry or a promotion did, before any wait. */
+  readonly onEdited?: ((lines: string[]) => Promise<void>) | undefined
+  /** Fails while a trial is halted, or if there is nothing to check. */
   readonly check?: boolean | undefined
   /** For the commands that are printed. */
   readonly endpoints?: string | undefined
@@ -45,10 +47,15 @@ export interface InstancesResult {
 export async function checkInstances(
   store: InstancesStore,
   clock: Clock,
-  { prefix, wait, retry, promote, check, endpoints }: InstancesRequest,
+  { prefix, wait, retry, promote, check, endpoints, onEdited }: InstancesRequest,
 ): Promise<InstancesResult> {
   const retried = retry ? await retryTrials(store, prefix) : undefined
-  const promoted = promote ? await promoteStored(store, prefix) : undefined
+  const promoted = promote ? await promoteStored(store, clock, prefix) : undefined
+  const edits = {
+    lifted: retried?.records.flatMap(({ trial }) => trial?.version.state.revision ?? []),
+    promoted: promoted?.records.map(({ stable }) => stable.state.revision),
+  }
+  await onEdited?.(linesOfEdits(edits))
   const outcome = await watchInstances(store, clock, prefix, wait)
   const { survey, disappeared, outage } = outcome
   const findings: Finding[] = []
@@ -56,16 +63,13 @@ export async function checkInstances(
     const options = { store, revision: survey.revision, endpoints }
     findings.push(findings.length < maxUndos ? await findUndo(rejected, options) : rejected)
   }
-  const undone = wait?.undoOnReject
-    ? await undoRejected(store, findings, wait.change?.revision)
-    : undefined
-  const failure = outcome.failure ?? (check ? haltProblem(survey) : undefined)
+  const undone = wait?.undoOnReject ? await undoRejected(store, findings, wait.change) : undefined
+  const failure = outcome.failure ?? (check ? checkProblem(survey, prefix) : undefined)
   const listing = {
     survey,
     findings,
     disappeared,
-    lifted: retried?.records.flatMap(({ trial }) => trial?.version.state.revision ?? []),
-    promoted: promoted?.records.map(({ stable }) => stable.state.revision),
+    ...edits,
     undone: undone?.revisions,
     endpoints,
   }

@@ -3,6 +3,7 @@
 import { rangeOf } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import type { Clock } from '../../../base/time/clock.js'
 import { readPages } from '../../../client/index.js'
 import type { InstancesStore } from '../../../client/rollout/follow-instances.js'
 import { isMember, reportFolderOf } from '../../../client/rollout/state/fleets.js'
@@ -10,7 +11,7 @@ import {
   isSameMark,
   isSameState,
   markOf,
-  type PrefixMark,
+  type SettingsState,
 } from '../../../client/rollout/state/instance-report.js'
 import { promoted, retried } from '../../../client/rollout/state/reconcile.js'
 import { rolloutsFolder } from '../../../client/rollout/state/rollout-keys.js'
@@ -20,6 +21,9 @@ import { isAtRevision, type KeyValue, putOp, type RangeRequest } from '../../../
 
 /** How often the records are read, while coordinators keep changing them. */
 const maxAttempts = 10
+/** For a user who may not read every prefix, `--promote` waits until the fleet has seen a change. */
+const maxPolls = 20
+const pollMs = 500
 
 export interface Edits {
   /** As they were written. */
@@ -28,7 +32,11 @@ export interface Edits {
 }
 
 /** The record itself if there is nothing to do, or else its replacement, or what prevents that. */
-type Edit = (record: RolloutRecord, revision: number) => Promise<RolloutRecord | string>
+type Edit = (
+  record: RolloutRecord,
+  revision: number,
+  members: Reports['found'],
+) => Promise<RolloutRecord | string>
 
 /** Begins the halted and paused trials under a report prefix again, unless their values are replaced. */
 export function retryTrials(store: InstancesStore, prefix: string): Promise<Edits> {
@@ -45,31 +53,52 @@ export function retryTrials(store: InstancesStore, prefix: string): Promise<Edit
  * Makes the stored values stable for each fleet under a report prefix.
  * @throws before it writes, if a fleet's prefix is empty or its contents are unknown
  */
-export function promoteStored(store: InstancesStore, prefix: string): Promise<Edits> {
-  return editRecords(store, prefix, '--promote', async (record, revision) => {
-    const marks = (await readKeys(store, record, revision)).map((keys) => keys && markOf(keys))
-    return withStoredAsStable(record, marks, revision)
-  })
+export async function promoteStored(
+  store: InstancesStore,
+  clock: Clock,
+  prefix: string,
+): Promise<Edits> {
+  for (let poll = 0; ; poll++) {
+    let isUnreported = false
+    try {
+      return await editRecords(store, prefix, '--promote', async (record, revision, members) => {
+        const marks = (await readKeys(store, record, revision)).map((keys) => keys && markOf(keys))
+        // Marks from different states could name values that never existed together.
+        const state = marks.every((mark) => mark !== undefined)
+          ? { revision, marks }
+          : newestState(record, members)
+        if (marks.every((mark, at) => !mark || isSameMark(mark, state.marks[at])))
+          return withStable(record, state, revision + 1)
+        isUnreported = true
+        const hidden = record.prefixes.filter((_, at) => marks[at] === undefined)
+        return `no instance has reported the stored values yet; try again, or as a user with read access to ${hidden.map(quote).join(', ')}`
+      })
+    } catch (error) {
+      if (!isUnreported || poll === maxPolls) throw error
+      await new Promise<void>((resolve) => clock.schedule(pollMs, resolve))
+    }
+  }
 }
 
-/** @param marks those at `revision`, or undefined for a prefix that may not be read */
-function withStoredAsStable(
+function newestState({ stable, trial }: RolloutRecord, members: Reports['found']): SettingsState {
+  // A revision that the cluster had not reached yet is from before a restore.
+  const reported = members.flatMap(({ report: { running, rejected }, writtenAt }) =>
+    [running, rejected].flatMap((each) => (each && each.revision < writtenAt ? each : [])),
+  )
+  return [stable.state, trial?.version.state ?? [], reported]
+    .flat()
+    .reduce((a, b) => (b.revision > a.revision ? b : a))
+}
+
+function withStable(
   record: RolloutRecord,
-  marks: readonly (PrefixMark | undefined)[],
-  revision: number,
+  state: SettingsState,
+  nextId: number,
 ): RolloutRecord | string {
   const { prefixes, stable, trial } = record
-  const isTried = marks.every(
-    (mark, at) => !mark || isSameMark(mark, trial?.version.state.marks[at]),
-  )
-  const state = { revision, marks: marks.filter((mark) => mark !== undefined) }
-  const hidden = prefixes.filter((_, at) => marks[at] === undefined)
-  if (hidden.length > 0 && !(trial && isTried)) {
-    return `it requires read access to ${hidden.map(quote).join(', ')}, because the stored values are not on trial`
-  }
   // A version keeps its ID, by which the instances say that they run it.
-  const other = isSameState(state, stable.state) ? stable : { id: revision + 1, state }
-  const version = trial && isTried ? trial.version : other
+  const known = [trial?.version, stable].find((each) => isSameState(state, each?.state))
+  const version = known ?? { id: nextId, state }
   const emptied = prefixes.find(
     (_, at) => version.state.marks[at]?.keys === 0 && stable.state.marks[at]?.keys !== 0,
   )
@@ -108,7 +137,7 @@ async function editRecords(
         isLeased: lease !== 0n,
       })),
     )
-    const { writes, warnings } = await planEdits(reports, flag, (each) => edit(each, revision))
+    const { writes, warnings } = await planEdits(reports, revision, flag, edit)
     for (const { key, record, writtenAt } of writes.filter((each) => !written.has(each.key))) {
       const put = { key: Buffer.from(key), value: Buffer.from(encodeRecord(record)) }
       const { succeeded } = await store
@@ -125,13 +154,15 @@ async function editRecords(
 
 async function planEdits(
   { records, found }: Reports,
+  revision: number,
   flag: string,
-  edit: (record: RolloutRecord) => ReturnType<Edit>,
+  edit: Edit,
 ): Promise<{ readonly writes: Reports['records']; readonly warnings: string[] }> {
   const writes: Reports['records'][number][] = []
   const problems: string[] = []
   for (const stored of records) {
-    const record = await edit(stored.record)
+    const members = found.filter((each) => isMember(each, stored))
+    const record = await edit(stored.record, revision, members)
     if (typeof record !== 'string') {
       if (record !== stored.record) writes.push({ ...stored, record })
       continue
@@ -139,8 +170,7 @@ async function planEdits(
     const problem = `${flag} cannot change the fleet under ${quote(reportFolderOf(stored.key))}: ${record}`
     problems.push(problem)
     // A record whose fleet is gone must not stand in the way of the others.
-    const isInUse = found.some((each) => isMember(each, stored))
-    if (isInUse || problems.length === records.length) throw new Error(problem)
+    if (members.length > 0 || problems.length === records.length) throw new Error(problem)
   }
   return { writes, warnings: problems }
 }

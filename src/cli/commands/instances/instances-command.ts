@@ -23,6 +23,9 @@ export function runInstances(
     promote: flags.promote,
     check: flags.check,
     endpoints: flags.endpoints[0],
+    onEdited: async (lines: string[]) => {
+      if (!flags.json && lines.length > 0) await printResult(lines, {}, command, process)
+    },
   }
   return withStore(command, process, async (store) => {
     const { lines, json, problems, exitCode } = await checkWithProgress(store, request, process)

@@ -3,6 +3,8 @@
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import type { ChangeSummary } from '../../../client/rollout/state/diagnosis.js'
 import { type Fleet, loneInstances, loneWarning } from '../../../client/rollout/state/fleets.js'
+import { invalidValuesReason } from '../../../client/rollout/state/member-status.js'
+import type { Failure } from '../../../client/rollout/state/rollout-record.js'
 import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
 import { advise } from '../../../domain/remedies/advise.js'
@@ -28,11 +30,19 @@ export interface Listing {
   readonly endpoints: string | undefined
 }
 
-export function linesOf(listing: Listing): string[] {
-  const { survey, findings, lifted = [], promoted = [] } = listing
+export function linesOfEdits({
+  lifted = [],
+  promoted = [],
+}: Pick<Listing, 'lifted' | 'promoted'>): string[] {
   return [
     ...lifted.map((revision) => `Began the trial of revision ${revision} again`),
     ...promoted.map((revision) => `Made revision ${revision} stable`),
+  ]
+}
+
+export function linesOf(listing: Listing): string[] {
+  const { survey, findings } = listing
+  return [
     ...tableOf(survey),
     ...describeRollouts(survey).map(escapeControls),
     ...findings.flatMap((each) => describeRejection(each, listing)).map(escapeControls),
@@ -80,7 +90,11 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
   if (undo !== undefined) lines.push('command' in undo ? `To undo: ${undo.command}` : undo.advice)
   lines.push(...describeChanges(candidates ?? []))
   const rollback = rollbackCommand(finding, listing)
-  if (rollback !== undefined) lines.push(`To return to the stable values: ${rollback}`)
+  if (rollback !== undefined) {
+    lines.push(
+      `To return to the stable values, which were stored until revision ${diagnosis?.rollback?.to}: ${rollback}`,
+    )
+  }
   if (diagnosis?.heldUp.length) {
     lines.push('These changes are held up too:', ...describeChanges(diagnosis.heldUp))
   }
@@ -89,6 +103,10 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
       'The trial is halted: no further instance takes these settings.',
       advise('retry-trial', { command: retryCommand(finding, listing) }),
     )
+  }
+  if (haltFailureOf(finding)?.reason === invalidValuesReason) {
+    const command = printedCommand('instances', [finding.folder], ['--promote'], listing.endpoints)
+    lines.push(advise('promote-for-new-version', { command }))
   }
   return lines
 }
@@ -100,8 +118,15 @@ function describeChanges(changes: readonly ChangeSummary[]): string[] {
   })
 }
 
-function rejecterOf({ instances }: Finding): string {
-  return instances.length > 0 ? namesOf(instances) : 'The rollout'
+function haltFailureOf({ halt, record }: Finding): Failure | undefined {
+  const stage = record?.trial?.stage
+  return halt && stage?.name === 'halted' ? stage.failure : undefined
+}
+
+function rejecterOf(finding: Finding): string {
+  if (finding.instances.length > 0) return namesOf(finding.instances)
+  const name = haltFailureOf(finding)?.instance
+  return name === undefined ? 'The rollout' : `${quote(finding.folder + name)}, which is gone,`
 }
 
 function candidatesOf({ diagnosis }: Finding): readonly ChangeSummary[] | undefined {

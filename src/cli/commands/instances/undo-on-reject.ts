@@ -3,6 +3,12 @@ import type { InstancesStore } from '../../../client/rollout/follow-instances.js
 import { transferStoreOf } from '../../../client/stored-entries.js'
 import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
 import type { Finding, UndoCommand } from './find-undo.js'
+import type { Change } from './own-change.js'
+
+const doubts = {
+  lost: 'instances that crash or are killed do not prove that the change is at fault',
+  inconclusive: 'the instance that failed was not seen to work with the stable values',
+}
 
 export interface Undone {
   /** The new revision, by the revision that it has undone. */
@@ -12,18 +18,20 @@ export interface Undone {
 
 /**
  * Undoes each culprit that is certain, as a whole or not at all.
- * @param only the revision of a deploy, which must not undo that of another
+ * @param change that of a deploy, which must not undo that of another
  */
 export async function undoRejected(
   store: InstancesStore,
   findings: readonly Finding[],
-  only: number | undefined,
+  change: Change | undefined,
 ): Promise<Undone> {
   const undos = new Map<number, UndoCommand>()
   const problems = new Set<string>()
-  for (const { undo, diagnosis } of findings) {
+  for (const { undo, diagnosis, halt } of findings) {
     const isCommand = undo !== undefined && 'command' in undo
-    if (isCommand && undo.revision !== (only ?? undo.revision))
+    if (halt !== undefined && halt !== 'failed') problems.add(`not undone: ${doubts[halt]}`)
+    else if (change?.wroteNothing) problems.add('not undone: an import undoes only what it wrote')
+    else if (isCommand && change && undo.revision !== change.revision)
       problems.add(`not undone: the cause is revision ${undo.revision}, not this change`)
     else if (isCommand && diagnosis?.isCertain) undos.set(undo.revision, undo)
     else if (isCommand || diagnosis?.culprit.kind === 'candidates')

@@ -1,5 +1,6 @@
 // Decides from a survey whether a wait is over. It does no I/O.
 
+import { quote } from '../../../base/encoding/quoting.js'
 import { type Fleet, isMember } from '../../../client/rollout/state/fleets.js'
 import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
@@ -47,8 +48,15 @@ export function verdictOf(
   return { kind: 'passed' }
 }
 
-/** The failure of a wait or of `--check`, if a trial of the stored values is halted. */
-export function haltProblem({ fleets }: InstanceSurvey): string | undefined {
+/** The failure of `--check`. */
+export function checkProblem(survey: InstanceSurvey, prefix: string): string | undefined {
+  const { instances, departed, fleets } = survey
+  return instances.length + departed.length + fleets.length === 0
+    ? `nothing to check: ${quote(prefix)} has no reports and no rollout record; check the prefix`
+    : haltProblem(survey)
+}
+
+function haltProblem({ fleets }: InstanceSurvey): string | undefined {
   const halted = fleets.find(({ standing }) => standing === 'halted')
   return halted && `the rollout has failed: ${summarizeRollout(halted).text}`
 }

@@ -29,7 +29,7 @@ export class ImportWait {
   /** The prefix of the reports. */
   readonly #prefix: string
   readonly #wait: Wait
-  readonly #endpoints: string | undefined
+  readonly #flags: Subcommand<'import'>['flags']
   readonly #process: CommandProcess
 
   /**
@@ -43,18 +43,18 @@ export class ImportWait {
       throw configurationError('--wait: needs the prefix that the instances report under')
     }
     const wait = waitOf({ ...flags, wait: reports !== undefined })
-    return wait && new ImportWait(folderOf(reports ?? ''), wait, flags.endpoints[0], process)
+    return wait && new ImportWait(folderOf(reports ?? ''), wait, flags, process)
   }
 
   private constructor(
     prefix: string,
     wait: Wait,
-    endpoints: string | undefined,
+    flags: Subcommand<'import'>['flags'],
     process: CommandProcess,
   ) {
     this.#prefix = prefix
     this.#wait = wait
-    this.#endpoints = endpoints
+    this.#flags = flags
     this.#process = process
   }
 
@@ -77,10 +77,10 @@ export class ImportWait {
   ): Promise<Omit<InstancesResult, 'json'> & { readonly json?: object }> {
     const wroteNothing = written === undefined
     const change = { revision: written ?? readAt, prefix: prefixOf(file, plan), wroteNothing }
-    const wait = { ...this.#wait, change, undoOnReject: this.#wait.undoOnReject && !wroteNothing }
-    const request = { prefix: this.#prefix, wait, endpoints: this.#endpoints }
+    const [endpoints] = this.#flags.endpoints
+    const request = { prefix: this.#prefix, wait: { ...this.#wait, change }, endpoints }
     const stored = wroteNothing
-      ? 'the import wrote nothing and undid nothing, because its values were already stored'
+      ? 'the import wrote nothing, because its values were already stored'
       : `the import (revision ${written}) was written, and this command has not undone it`
     try {
       const result = await checkWithProgress(store, request, this.#process, signal)
@@ -91,7 +91,12 @@ export class ImportWait {
         : stored
       return { ...result, problems: [...result.problems, outcome] }
     } catch (error) {
-      const command = printedCommand('instances', [this.#prefix], ['--wait'], this.#endpoints)
+      const flags = (['expect', 'timeout'] as const).flatMap((name) => {
+        const value = this.#flags[name]
+        return value === undefined ? [] : [`--${name}`, value]
+      })
+      if (this.#wait.undoOnReject && !wroteNothing) flags.push('--undo-on-reject')
+      const command = printedCommand('instances', [this.#prefix], ['--wait', ...flags], endpoints)
       const problems = [messageOf(error), `${stored}; to wait again, run: ${command}`]
       return { lines: [], problems, exitCode: 1 }
     }

@@ -7,6 +7,9 @@ import { type Fields, isCount, isListOf, isObject, isText } from './json-fields.
 
 export const maxReasonBytes = 1024
 
+/** The reason of an instance whose schema rejects the values of a trial. */
+export const invalidValuesReason = 'the values are not valid for this instance; see its log'
+
 const healths = ['waiting', 'starting', 'down', 'ready', 'proven'] as const
 
 /**

@@ -65,5 +65,5 @@ function describeStage({ stage, leftMs, repeats, cause }: TrialSummary): string 
   if (stage === 'paused') {
     return `paused (the stable values fail too; repeat ${repeats + 1} of ${maxRepeats} begins once the fleet is healthy)`
   }
-  return leftMs === undefined ? stage : `${stage}, ${Math.ceil(leftMs / 1000)} s left`
+  return leftMs === undefined ? stage : `${stage}, at most ${Math.ceil(leftMs / 1000)} s left`
 }

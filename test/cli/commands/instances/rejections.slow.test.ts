@@ -1,8 +1,11 @@
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
+import { invalidValuesReason } from '../../../../src/client/rollout/state/member-status.js'
 import { encodeRecord } from '../../../../src/client/rollout/state/rollout-record.js'
 import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
+import { runLine } from '../../../support/run-command.js'
 import { openFleet } from './instances-cases.js'
 import { beforeNext, openOwnService, openService } from './rolling-service.js'
 
@@ -53,6 +56,31 @@ describe('a halted trial', () => {
     expect((await run('instances live/')).out).not.toContain('reject')
   })
 
+  test('names an instance that is gone, and offers to promote what its schema rejects', async () => {
+    const { deploy, trial, stored, run } = await openRolling()
+    await deploy({ workers: 5 })
+    const failure = { reason: invalidValuesReason, instance: 'a' }
+    const state = await trial({ name: 'halted', cause: 'failed', failure })
+    const { out } = await run('instances live/')
+    expect(out).toContain('"live/a", which is gone, rejected the settings')
+    await run(remedyIn(out, 'promote-for-new-version').commands[0].replace('metastore ', ''))
+    expect((await stored()).stable.state).toEqual(state)
+  })
+
+  test.each([
+    ['lost', 'instances that crash'],
+    ['inconclusive', 'the instance that failed was not seen'],
+  ])('is not undone if it is %s, also by a repeated import', async (cause, reason) => {
+    const { client, deploy, halt, run } = await openRolling()
+    await deploy({ workers: 5 })
+    await halt(cause)
+    const line = 'import - --prefix app/ --wait live/ --undo-on-reject'
+    const again = await runLine(line, { ETCDCTL_ENDPOINTS: endpoint }, '{"workers":5}')
+    for (const { err } of [again, await run(undoing)])
+      expect(err).toContain(`not undone: ${reason}`)
+    expect(await client.get('app/workers')).toBe('5')
+  })
+
   test('spares a stable change, and names what is held up', async () => {
     const { deploy, rotate, read, halt, run, undo, values } = await openRolling()
     const rotated = await rotate()
@@ -83,7 +111,9 @@ describe('a halted trial', () => {
     await deploy({ workers: 'four' })
     await deploy({ workers: 'five', release: 2 })
     await halt()
-    const command = /stable values: metastore (rollback .*)/.exec((await run(undoing)).out)[1]
+    const command = /stored until revision \d+: metastore (rollback .*)/.exec(
+      (await run(undoing)).out,
+    )[1]
     expect(await values()).toEqual(['five', 'old'])
     await run(`${command} --yes`)
     expect(await values()).toEqual(['4', 'old'])

@@ -49,6 +49,7 @@ export async function openService(address: string, { rolls = true } = {}) {
   }
   return {
     ...fleet,
+    address,
     good,
     read,
     report,

@@ -1,4 +1,6 @@
-import { beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { systemClock } from '../../../../src/base/time/clock.js'
+import { connect } from '../../../../src/client.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import {
   beforeNext,
@@ -47,7 +49,7 @@ describe('the wait', () => {
     )
     expect(
       progress.slice(1).map((line) => /trial of revision \d+ ([\w ,]*\w)/.exec(line)[1]),
-    ).toEqual(['baking, 45 s left', 'checking', 'paused', 'spreading'])
+    ).toEqual(['baking, at most 45 s left', 'checking', 'paused', 'spreading'])
   })
 
   test('names the stage and the failure at its timeout', async () => {
@@ -309,16 +311,55 @@ describe('a user who may not read the secrets', () => {
     },
   )
 
-  test('cannot promote values that are not on trial', async () => {
-    const { deploy, halt, restrict, run: runAs } = await openOwnService()
+  test('promotes the newest reported state, and then nothing', async () => {
+    const { good, deploy, rotate, read, report, restrict, run: runAs } = await openOwnService()
     await deploy({ workers: 5 })
-    await halt()
-    await deploy({ workers: 6 })
+    const straggler = await read()
+    await report('straggler', { running: straggler })
+    await rotate()
+    const state = await read()
+    await report('b', { running: good, rejected: { ...state, reason: 'is wrong' } })
+    await report('restored', { running: { ...straggler, revision: 1e6 } })
     const run = await restrict()
     await runAs(grant)
+    const promoted = async () =>
+      JSON.parse((await run('instances live/ --promote --json')).out).promoted
+    expect([await promoted(), await promoted()]).toEqual([[state.revision], []])
+  })
+
+  test('waits for the fleet to see a change, but not forever', async () => {
+    const { address, deploy, restrict, stored, read, run: runAs } = await openOwnService()
+    const record = await stored()
+    await deploy({ workers: 5 })
+    const state = await read()
+    const run = await restrict()
+    await runAs(grant)
+    const schedule = systemClock.schedule.bind(systemClock)
+    let onPoll = async () => {}
+    const spy = vi
+      .spyOn(systemClock, 'schedule')
+      .mockImplementation((ms, work) =>
+        ms === 500 ? schedule(0, () => void onPoll().then(work)) : schedule(ms, work),
+      )
+    onTestFinished(() => spy.mockRestore())
     expect(await run('instances live/ --promote')).toMatchObject({
       code: 1,
-      err: expect.stringContaining('requires read access to "secrets/"'),
+      err: expect.stringContaining('as a user with read access to "secrets/"'),
     })
+    const version = { id: state.revision, state }
+    const trial = { id: version.id, version, stage: { name: 'baking' }, lost: 0, repeats: 0 }
+    await using root = connect(address, { user: 'root', password: 'root-secret-1' })
+    onPoll = () => root.put(recordKey, JSON.stringify({ ...record, trial }))
+    expect((await run('instances live/ --promote')).out).toContain(`Made revision ${version.id} `)
+  })
+})
+
+test('--check fails for a prefix with neither reports nor a record', async () => {
+  const { client, run } = await open()
+  await client.delete('live/b')
+  expect((await run('instances live/ --check')).code).toBe(0)
+  expect(await run('instances liev/ --check')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('nothing to check: "liev/"'),
   })
 })

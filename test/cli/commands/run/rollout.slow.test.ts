@@ -87,4 +87,7 @@ test.each([
   await expect.poll(() => service.output).toMatch(/cannot write the report.*permission denied/)
   expect(service.output).toContain(values)
   expect((await service.stop()).code).toBe(143)
+  expect(service.output.match(/cannot take part.*/g)).toEqual([
+    expect.stringContaining('read and write access to "instances/"'),
+  ])
 })

@@ -156,10 +156,12 @@ test('writes nothing without the permissions that the wait needs', async () => {
 
 test('Ctrl-C ends the wait, and says that the import was written', async () => {
   const { importing } = await open()
-  const waiting = await importing()
+  const flags = '--expect 4 --timeout 9m --undo-on-reject'
+  const waiting = await importing(...flags.split(' '))
   process.kill(waiting.pid, 'SIGINT')
   expect(await waiting.ended).toEqual({ code: 1, signal: null })
-  expect(waiting.output).toMatch(/SIGINT\n.*was written.*metastore instances live\/ --wait\n$/)
+  expect(waiting.output).toMatch(/SIGINT\n.*was written/)
+  expect(waiting.output).toContain(`run: metastore instances live/ --wait ${flags}\n`)
 })
 
 test.each([
