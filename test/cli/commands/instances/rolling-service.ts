@@ -49,7 +49,6 @@ export async function openService(address: string, { rolls = true } = {}) {
   }
   return {
     ...fleet,
-    address,
     good,
     read,
     report,

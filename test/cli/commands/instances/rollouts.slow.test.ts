@@ -1,6 +1,7 @@
-import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '../../../../src/base/time/clock.js'
-import { connect } from '../../../../src/client.js'
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { MetastoreError } from '../../../../src/base/errors/errors.js'
+import { promoteStored } from '../../../../src/cli/commands/instances/edit-records.js'
+import { connectStore } from '../../../../src/client/connect.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import {
   beforeNext,
@@ -328,29 +329,22 @@ describe('a user who may not read the secrets', () => {
   })
 
   test('waits for the fleet to see a change, but not forever', async () => {
-    const { address, deploy, restrict, stored, read, run: runAs } = await openOwnService()
-    const record = await stored()
-    await deploy({ workers: 5 })
-    const state = await read()
-    const run = await restrict()
-    await runAs(grant)
-    const schedule = systemClock.schedule.bind(systemClock)
-    let onPoll = async () => {}
-    const spy = vi
-      .spyOn(systemClock, 'schedule')
-      .mockImplementation((ms, work) =>
-        ms === 500 ? schedule(0, () => void onPoll().then(work)) : schedule(ms, work),
-      )
-    onTestFinished(() => spy.mockRestore())
-    expect(await run('instances live/ --promote')).toMatchObject({
-      code: 1,
-      err: expect.stringContaining('as a user with read access to "secrets/"'),
-    })
-    const version = { id: state.revision, state }
-    const trial = { id: version.id, version, stage: { name: 'baking' }, lost: 0, repeats: 0 }
-    await using root = connect(address, { user: 'root', password: 'root-secret-1' })
-    onPoll = () => root.put(recordKey, JSON.stringify({ ...record, trial }))
-    expect((await run('instances live/ --promote')).out).toContain(`Made revision ${version.id} `)
+    const { deploy, trial } = await open()
+    const revision = await deploy({ workers: 5 })
+    const remote = connectStore([endpoint], {})
+    onTestFinished(() => remote.close())
+    const store = {
+      txn: (request) => remote.txn(request),
+      range: (request) =>
+        Buffer.from(request.key).toString() === 'secrets/'
+          ? Promise.reject(new MetastoreError('permission-denied', 'denied'))
+          : remote.range(request),
+    }
+    const promote = (meanwhile) =>
+      promoteStored(store, { schedule: (_, work) => meanwhile().then(work) }, 'live/')
+    await expect(promote(async () => {})).rejects.toThrow('with read access to "secrets/"')
+    const { records } = await promote(() => trial({ name: 'baking' }))
+    expect(records).toMatchObject([{ stable: { state: { revision } }, trial: undefined }])
   })
 })
 
