@@ -67,7 +67,7 @@ export class Operator {
     if (ledger.violations.size > 0) return
     // A wait rightly fails for the report of a process that has failed, or whose exit went unannounced.
     const isSuspect = ({ pod, toMs, runs, reports, signals }: Life) =>
-      toMs < Infinity &&
+      (toMs < Infinity || signals.length > 0) &&
       reports.at(-1)?.toMs === Infinity &&
       (runs.some((run) => !ledger.hasWorked(run)) ||
         ledger.wasOffline(pod, toMs - 2000, toMs) ||
