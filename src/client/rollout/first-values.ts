@@ -48,9 +48,10 @@ export function decideStart<Values>(start: Start<Values>): StartDecision<Values>
 }
 
 function mayBeAdmitted<Values>(view: RecordView<Values>, start: Start<Values>): boolean {
-  const { trial, wave } = view.record
+  const { trial } = view.record
   if (start.isStored && compareStored(start.offered.snapshot, view).sameAs.length === 0) return true
-  return trial?.stage.name === 'spreading' || (trial?.stage.name === 'baking' && wave.length === 0)
+  // If every process crashes, only those that wait here keep the record up to date.
+  return isRunning(trial) || trial?.stage.name === 'checking'
 }
 
 function stableOf<Values>(view: RecordView<Values>, start: Start<Values>): StartDecision<Values> {

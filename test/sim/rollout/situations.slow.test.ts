@@ -44,6 +44,12 @@ test.for([
     'lost spreading',
   ],
   [
+    'the first values crash every Node service, and the one that tries a good change is stopped',
+    '5 ready brief cold node: set ab crash, sleep 2, set a good, sleep 2, term oldest, sleep 600',
+    'good-6 good-5 good-3',
+    'spreading',
+  ],
+  [
     'a program is killed once with a good change, and the operator retries',
     '3 ready: set a good, sleep 3, crash last, sleep 10, term last, sleep 10, retry',
     second,
