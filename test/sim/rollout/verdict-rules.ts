@@ -109,8 +109,11 @@ function hasFailedAlone({ setup }: Ledger, { change, halt }: Trial, { runs }: Li
 
 /** `--undo-on-reject` removes only values that a trial has found at fault, or that fail a schema. */
 export function checkUndo(ledger: Ledger, fromMs: number, text: string): void {
-  const isAtFault = ({ id, values }) =>
-    ledger.trials.some(({ change, halt }) => change.id === id && halt?.cause === 'failed') ||
+  const isAtFault = ({ values }) =>
+    ledger.trials.some(
+      ({ change, halt }) =>
+        unleasedIdOf(change.values) === unleasedIdOf(values) && halt?.cause === 'failed',
+    ) ||
     (ledger.setup.has('schema') && ledger.pods.some(({ version }) => failsSchema(values, version)))
   if (!ledger.storedIn(fromMs, ledger.nowMs()).some(isAtFault))
     ledger.violate('liveness, a wait undoes a change without cause', text)
