@@ -112,7 +112,7 @@ function inputOptions(entries: readonly string[]): InputOptions {
     input: Object.fromEntries(entries.map((name) => [name, join(root, 'src', `${name}.ts`)])),
     platform: 'node',
     external: (specifier) => !specifier.startsWith('.') && !isAbsolute(specifier),
-    transform: { target: 'node20.19' },
+    transform: { target: 'node26' },
     // A slow build on a busy machine is not worth a warning.
     checks: { bundlerTimings: false },
   }

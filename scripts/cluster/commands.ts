@@ -22,8 +22,7 @@ export interface Command {
 
 /** Parsed input: a command with a member name, or an error. */
 export type Typed =
-  | { readonly command: Command; readonly name: string }
-  | { readonly error: string }
+  { readonly command: Command; readonly name: string } | { readonly error: string }
 
 /** Listed in help order. */
 export const commands: readonly Command[] = [

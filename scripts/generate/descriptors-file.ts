@@ -1,5 +1,5 @@
 import type protobuf from 'protobufjs'
-import descriptor, { type IDescriptorProto } from 'protobufjs/ext/descriptor/index.js'
+import descriptor, { type IDescriptorProto } from 'protobufjs/ext/descriptor.js'
 import type { ProtoFile } from './proto-files.js'
 import { generatedNotice } from './text.js'
 

@@ -19,8 +19,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 }
 
 type Result<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] }
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
 
 export interface Issue {
   readonly message: string

@@ -38,8 +38,7 @@ export interface Source {
 
 /** Keys that are relative to the prefix, or a dump of complete keys. */
 export type Reading =
-  | { readonly entries: Iterable<FileEntry>; readonly warnings?: readonly string[] }
-  | Dump
+  { readonly entries: Iterable<FileEntry>; readonly warnings?: readonly string[] } | Dump
 
 /** @param format the file's format, if it is known before the content is read */
 export function sourceOf(

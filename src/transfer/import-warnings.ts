@@ -56,7 +56,7 @@ async function findKeys(
   const keys: StoredEntry[] = []
   while (ranges.length > 0) {
     const batch: Range[] = []
-    for (let bytes = 0; batch.length < maxOperations && bytes < maxBytes / 4; ) {
+    for (let bytes = 0; batch.length < maxOperations && bytes < maxBytes / 4;) {
       const range = ranges.pop()
       if (range === undefined) break
       batch.push(range)

@@ -52,7 +52,7 @@ export async function* readKeys(
   keys: readonly ByteString[],
   { maxOperations, maxBytes }: TransactionLimits,
 ): AsyncGenerator<StoredPage, void> {
-  for (let next = 0; next < keys.length; ) {
+  for (let next = 0; next < keys.length;) {
     const reads: KeyRead[] = []
     for (let bytes = 0; next < keys.length && reads.length < maxOperations; next++) {
       const key = keys[next] ?? ''

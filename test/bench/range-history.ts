@@ -19,7 +19,7 @@ function rangeOf(name: string) {
 
 async function list(name: string, count: number): Promise<void> {
   let cursor = { before: 0, resumeAt: 0 }
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const page = await store.history.list({ ...rangeOf(name), ...cursor, limit: 1000 })
     left -= page.events.length
     cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }

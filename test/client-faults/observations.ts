@@ -2,15 +2,7 @@ import { connectStore } from '../../src/client/index.js'
 import type { Cluster } from './cluster.js'
 
 export type Check =
-  | 'watch'
-  | 'write'
-  | 'lock'
-  | 'topic'
-  | 'leak'
-  | 'recovery'
-  | 'error'
-  | 'application'
-  | 'mirror'
+  'watch' | 'write' | 'lock' | 'topic' | 'leak' | 'recovery' | 'error' | 'application' | 'mirror'
 
 export interface Violation {
   readonly check: Check

@@ -100,7 +100,7 @@ export class Workload {
     let revision = 0
     this.probes.set('watch', (marker) => revision >= marker.revision)
     this.#run('watch', async () => {
-      for (let from = 0; !signal.aborted; ) {
+      for (let from = 0; !signal.aborted;) {
         const log: WatchLog = { owner: this.name, from, events: [], wasCompacted: false }
         this.seen.watches.push(log)
         try {
@@ -126,7 +126,7 @@ export class Workload {
     this.probes.set('idle watches', ({ text }) => values.every((value) => value === text))
     for (const index of values.keys()) {
       this.#run('idle watch', async () => {
-        for (let options = {}; !signal.aborted; ) {
+        for (let options = {}; !signal.aborted;) {
           try {
             for await (const { value } of this.client.watchKey('idle', { ...options, signal })) {
               values[index] = value

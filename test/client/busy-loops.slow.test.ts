@@ -15,7 +15,7 @@ class Worker {
     if (this.run++ === 0) setImmediate(() => (this.run = 0))
     this.longestRun = Math.max(this.longestRun, this.run)
     this.count++
-    for (const endMs = monotonicMs() + 4; monotonicMs() < endMs; );
+    for (const endMs = monotonicMs() + 4; monotonicMs() < endMs;);
   }
 
   async consume(items: AsyncIterable<unknown>): Promise<void> {

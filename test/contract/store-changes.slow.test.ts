@@ -10,7 +10,7 @@ const all = { key: bytes('\0'), rangeEnd: bytes('\0') }
 /** Collects all pages, as `3 a=1` for a put at revision 3 and `4 -a` for a deletion. */
 async function changesOf(store: Store, request: Partial<ChangesRequest>): Promise<string[]> {
   const texts: string[] = []
-  for (let before = 0; ; ) {
+  for (let before = 0; ;) {
     const { events, nextBefore } = await store.changes({ ...request, before })
     for (const { type, kv } of events) {
       const isPut = type === EventType.PUT

@@ -12,7 +12,7 @@ interface Change {
 
 async function listAll(store: Store, filter: Partial<ListHistoryRequest>): Promise<Change[]> {
   const changes: Change[] = []
-  for (let cursor = { before: 0, resumeAt: 0 }; ; ) {
+  for (let cursor = { before: 0, resumeAt: 0 }; ;) {
     const page = await store.history.list({ ...filter, ...cursor })
     const revisions = page.events.map(({ kv }) => kv.modRevision)
     expect(page.infos.map(({ revision }) => revision)).toEqual([...new Set(revisions)])

@@ -14,7 +14,7 @@ const kinds: Record<number, string> = { 129: 'text', 130: 'binary', 136: 'close'
 /** Returns the complete frames that a server has sent. */
 export function readFrames(bytes: Buffer): { kind: string; payload: Buffer }[] {
   const frames = []
-  for (let rest = bytes; rest.length >= 2; ) {
+  for (let rest = bytes; rest.length >= 2;) {
     const short = rest.readUInt8(1)
     const start = { 126: 4, 127: 10 }[short] ?? 2
     if (rest.length < start) break

@@ -1,10 +1,6 @@
 import { Server } from 'node:net'
 import { trace } from '@opentelemetry/api'
-import {
-  BasicTracerProvider,
-  InMemorySpanExporter,
-  SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base'
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { ReplicatedStore } from '../../src/store/replicated-store.js'
@@ -13,7 +9,7 @@ import { warmUp } from '../../src/system/warm-up.js'
 test('serves requests without a listener, a file or a span', async () => {
   const spans = new InMemorySpanExporter()
   trace.setGlobalTracerProvider(
-    new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }),
+    new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: spans })] }),
   )
   onTestFinished(() => {
     trace.disable()

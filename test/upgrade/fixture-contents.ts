@@ -89,7 +89,7 @@ async function readEvents(client: FixtureClient, startRevision: number, lastRevi
 /** The info of the uncompacted revisions up to `revision`, and of the keys that are older. */
 export async function readRevisionInfo(client: FixtureClient, revision: number) {
   const revisions: string[] = []
-  for (let before = revision + 1; before !== 0; ) {
+  for (let before = revision + 1; before !== 0;) {
     const page = await client.send(HistoryService.list, { ...allKeys, before, keysOnly: true })
     revisions.push(...page.infos.map(formatInfo))
     before = page.nextBefore

@@ -119,7 +119,7 @@ function* blocksOf(
   position: number,
   length: number,
 ): Generator<{ block: number; start: number; end: number }> {
-  for (let start = position; start < position + length; ) {
+  for (let start = position; start < position + length;) {
     const block = Math.floor(start / blockBytes)
     const end = Math.min((block + 1) * blockBytes, position + length)
     yield { block, start, end }

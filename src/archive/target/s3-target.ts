@@ -128,7 +128,7 @@ export class S3Target implements Target {
     const end = start + length
     let at = start
     let version: string | undefined
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       const response = await this.#getRange(operation, at, Math.max(end, at + 1))
       if (response === undefined && at === start) return
       const body = response?.Body as Readable | undefined
@@ -282,7 +282,7 @@ export class S3Target implements Target {
     return withLinkedSource(operation.signal, async (source) => {
       if (source.aborted) throw source.reason
       const abortSignal = toAbortSignal(source)
-      for (let isRedirected = false, isReloaded = false; ; ) {
+      for (let isRedirected = false, isReloaded = false; ;) {
         const { client } = this.#connection
         await abortable(client.config.credentials(), source).catch((error: unknown) => {
           throw this.#failure(operation, error, 'cannot get AWS credentials')
@@ -339,7 +339,7 @@ async function* splitIntoParts(
   let filled = 0
   for await (const chunk of chunks) {
     signal?.throwIfAborted()
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (filled === partBytes) {
         yield { bytes: part, isLast: false }
         filled = 0

@@ -161,7 +161,7 @@ export class RecordWriter {
 
   async #follow(): Promise<void> {
     const { clock, intervalMs, everyMs, isWriter } = this.#options
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const feed = isWriter() ? this.#options.feed() : undefined
       if (feed === undefined) {
         this.#runs = this.#known = this.#behindMs = undefined

@@ -29,9 +29,7 @@ interface Outrun {
 
 /** Where a member stands with the archive, whatever its role. The README describes each state. */
 export type WriterState =
-  | { readonly name: 'detached' }
-  | { readonly name: 'attached'; readonly tenure: Tenure }
-  | Outrun
+  { readonly name: 'detached' } | { readonly name: 'attached'; readonly tenure: Tenure } | Outrun
 
 const successors: Record<WriterState['name'], readonly WriterState['name'][]> = {
   detached: ['attached', 'waiting', 'outrun'],

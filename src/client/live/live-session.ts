@@ -216,7 +216,7 @@ export class LiveSession {
       if (!this.#source.aborted) replica.onLag(Math.max(revision - this.#reached, 1))
     })
     try {
-      for (let quietMs = 0; !this.#source.aborted && clock.nowMs() <= endMs; ) {
+      for (let quietMs = 0; !this.#source.aborted && clock.nowMs() <= endMs;) {
         const flushed = this.#flushed
         const isStored =
           flushed >= revision ||

@@ -186,7 +186,7 @@ export class FleetKeys {
     const newestFirst = { sortTarget: SortTarget.CREATE, sortOrder: SortOrder.DESCEND }
     const request = { ...rangeOf(this.#folder), ...newestFirst, limit: electionPage }
     // A limit of 0 would mean none.
-    for (let before = own.createRevision; before > 1; ) {
+    for (let before = own.createRevision; before > 1;) {
       const page = { ...request, maxCreateRevision: before - 1 }
       const { kvs, more } = await this.#options.calls.range(page, { signal })
       const found = kvs.find((each) => this.#memberOf(each)?.hasLeft === false)

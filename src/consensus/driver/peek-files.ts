@@ -54,7 +54,7 @@ function formatAt(
 export async function* snapshotChunksFromEnd(file: FileHandle): AsyncGenerator<Buffer, void> {
   const size = await file.size()
   const frames: { readonly at: number; readonly bytes: number; readonly seed: number }[] = []
-  for (let at = 0, seed = 0; at + frameHeaderBytes <= size; ) {
+  for (let at = 0, seed = 0; at + frameHeaderBytes <= size;) {
     const header = await file.read(frameHeaderBytes, at)
     const bytes = frameHeaderBytes + header.readUInt32LE(0)
     if (bytes === frameHeaderBytes || at + bytes > size) break

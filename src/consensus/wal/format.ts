@@ -201,8 +201,7 @@ const sectorBytes = 512
 
 /** Classifies data at a frame boundary that is neither a valid frame nor all zeros. */
 export type Damage =
-  | { readonly kind: 'torn' }
-  | { readonly kind: 'corrupt'; readonly reason: string }
+  { readonly kind: 'torn' } | { readonly kind: 'corrupt'; readonly reason: string }
 
 /**
  * Distinguishes a torn write from corruption of synced data. `rest` is the segment from `position`,

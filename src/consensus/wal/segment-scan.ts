@@ -27,7 +27,7 @@ export async function verifySegment(
   await readSegmentHeader(fileSystem, path)
   await readingFile(fileSystem, path, async (handle) => {
     const file = new BufferedFileReader(handle, end)
-    for (let at = headerBytes; at < end; ) {
+    for (let at = headerBytes; at < end;) {
       const found = parseFrameHeader(await file.read(at, frameHeaderBytes), header.salt)
       const bytes = frameBytes(found?.payloadBytes ?? 0)
       const isValid =
@@ -46,7 +46,7 @@ export function intactFramesIn(file: Buffer): Buffer[] {
   if (file.length < headerUnitBytes) return payloads
   // The frame checksums confirm the salt, even if the header's own checksum fails.
   const salt = file.readUInt32LE(saltPosition)
-  for (let at = file.indexOf(frameMarkBytes); at >= 0; ) {
+  for (let at = file.indexOf(frameMarkBytes); at >= 0;) {
     const header = parseFrameHeader(file.subarray(at, at + frameHeaderBytes), salt)
     const end = at + frameBytes(header?.payloadBytes ?? 0)
     const payload =

@@ -39,7 +39,7 @@ export class WriteStall {
    * error. Calls must not overlap.
    */
   async retry(cause: unknown, write: () => Promise<void>): Promise<void> {
-    for (let error = cause; ; ) {
+    for (let error = cause; ;) {
       if (!isNoSpace(error) || !(await this.#waitForSpace(error))) throw error
       try {
         await write()

@@ -224,7 +224,7 @@ export class IdentityGate implements Gate {
   async #exchange(id: bigint): Promise<void> {
     await this.#requireSupported(id)
     await this.directory.update(() => undefined)
-    for (let told = -1; told !== this.directory.changeCount; ) {
+    for (let told = -1; told !== this.directory.changeCount;) {
       told = this.directory.changeCount
       const own = await this.#introductionFor(id)
       const { introduction: peer } = await this.#inTime((signal) =>

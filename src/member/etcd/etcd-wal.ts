@@ -85,7 +85,7 @@ async function readSegment(
   onRecord: (record: WalRecord) => void,
 ): Promise<{ position: number; mayBeTorn: boolean } | undefined> {
   const size = await file.size()
-  for (let [position, wanted] = [0, 0]; position < size; ) {
+  for (let [position, wanted] = [0, 0]; position < size;) {
     const bytes = await file.read(Math.max(wanted, readBytes), position)
     if (bytes.length < wanted) return { position, mayBeTorn: true }
     const end = decoder.decode(bytes, onRecord)
@@ -123,7 +123,7 @@ class RecordDecoder {
 
   /** Returns the offset of the first record that is incomplete or invalid. */
   decode(bytes: Buffer, onRecord: (record: WalRecord) => void): number {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const end = at + frameBytesAt(bytes, at)
       if (end === at || end > bytes.length) return at
       const start = at + lengthBytes

@@ -90,7 +90,7 @@ async function* convertChunks(
 /** A chunk holds whole rows: key length (4), key, value length (4), value. */
 function decodeRows(chunk: Buffer): Row[] {
   const rows: Row[] = []
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     const keyEnd = endOfField(chunk, at)
     const end = endOfField(chunk, keyEnd)
     rows.push({

@@ -148,7 +148,7 @@ function convertEntry(entry: Entry): Entry {
 
 /** Finds the end offset in a segment already installed by an interrupted migration. */
 function endOfFrames({ header, headerBytes }: WalSegment, file: Buffer): number {
-  for (let position = headerBytes; ; ) {
+  for (let position = headerBytes; ;) {
     const frame = parseFrameHeader(file.subarray(position), header.salt)
     if (frame === undefined) return position
     position += frameBytes(frame.payloadBytes)

@@ -394,7 +394,7 @@ export class ClientCall {
     if (this.#ended) return
     this.#reader.push(bytes, 0, bytes.length)
     try {
-      for (let message = this.#reader.next(); message !== undefined; ) {
+      for (let message = this.#reader.next(); message !== undefined;) {
         this.#listener.onMessage(message)
         if (this.#ended) return
         message = this.#reader.next()

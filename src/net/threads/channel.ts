@@ -54,7 +54,7 @@ export type RecordListener = (kind: number, id: number, a: number, b: number, by
 
 /** What a `Worker` and its `parentPort` have in common. */
 export interface Port {
-  postMessage(batch: ArrayBuffer, transfer?: ArrayBuffer[]): void
+  postMessage(batch: ArrayBuffer, transfer: ArrayBuffer[]): void
   on(event: 'message', listener: (batch: ArrayBuffer) => void): unknown
 }
 
@@ -154,8 +154,7 @@ export class Channel {
     if (this.#isClosed) return
     this.#options.beforeSend?.(buffer.byteLength)
     // Transferring costs more than copying a few bytes.
-    if (buffer.byteLength < minTransferBytes) this.#port.postMessage(buffer)
-    else this.#port.postMessage(buffer, [buffer])
+    this.#port.postMessage(buffer, buffer.byteLength < minTransferBytes ? [] : [buffer])
   }
 
   /**
@@ -180,7 +179,7 @@ export class Channel {
     if (this.#isClosed) return
     const { onRecord, afterRead } = this.#options
     const words = new Float64Array(batch)
-    for (let at = 0; at < words.length; ) {
+    for (let at = 0; at < words.length;) {
       const length = words[at + 4] as number
       const start = (at + headerWords) * wordBytes
       onRecord(

@@ -147,7 +147,7 @@ function ipcHandleLike(pipe: Handle): Handle {
 }
 
 function socketWith(handle: Handle): Socket {
-  const options = { handle, pauseOnCreate: true } as SocketConstructorOpts
+  const options = { handle, pauseOnCreate: true } as unknown as SocketConstructorOpts
   return new Socket(options)
 }
 

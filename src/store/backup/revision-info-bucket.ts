@@ -151,7 +151,7 @@ function decodeRow({ value }: BoltRow, after: number, header: Header): RevisionI
   try {
     const bytes = inflateSync(value, { maxOutputLength: maxRowBytes })
     if (bytes.length === 0) throw new Error('empty row')
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (at >= fullRowBytes) throw new Error('oversized row')
       const start = at + lengthBytes
       at = start > bytes.length ? start : start + bytes.readUInt32BE(at)

@@ -20,7 +20,7 @@ export function decodeSavedKeyValue(bytes: Buffer): KeyValue {
 /** Requires known fields in ascending order, none of them zero or empty, and minimal varints. */
 function isCanonical(bytes: Buffer): boolean {
   let at = 0
-  for (let previous = 0; at < bytes.length; ) {
+  for (let previous = 0; at < bytes.length;) {
     const tag = bytes[at++] as number
     const isBytes = tag === keyTag || tag === valueTag
     const isNumber = tag === createRevisionTag || tag === modRevisionTag || tag === versionTag

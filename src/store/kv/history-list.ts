@@ -242,7 +242,7 @@ export class HistoryList {
       return stoppedAt === 0
     }
     const range = { keys, fromSub, toRevision: last, includesCompacted: isResumable, visit }
-    for (let fromRevision = first; fromRevision <= last; ) {
+    for (let fromRevision = first; fromRevision <= last;) {
       keyValues.auth.require(caller, ...permissionsForRange(request))
       await keyValues.scan({ ...range, fromRevision, skipsLeased: request.skipLeased }, this.#turns)
       // A scan stops early when it truncates a revision.

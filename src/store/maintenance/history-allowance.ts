@@ -36,7 +36,7 @@ export function fittingRevision(resource: Resource, compacted: number, latest: n
   if (heldBytes <= allowedBytes || keptBytes >= roomBytes) return compacted
   if (historyBytes(latest) > heldBytes * (1 - leastFreedFraction)) return compacted
   let revision = compacted
-  for (let end = latest; revision < end; ) {
+  for (let end = latest; revision < end;) {
     const middle = Math.floor((revision + end) / 2)
     if (historyBytes(middle) > keptBytes) revision = middle + 1
     else end = middle

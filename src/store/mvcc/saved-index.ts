@@ -210,7 +210,7 @@ async function readPieces(
 ): Promise<Uint8Array[] | undefined> {
   const pieces: Uint8Array[] = []
   let sum = 0
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const length = await file.read(lengthBytes, at)
     at += lengthBytes
     if (length.length < lengthBytes || at + length.readUInt32LE() > bytes) return undefined

@@ -9,12 +9,7 @@ import type { Store, StoreHistory } from '../store.js'
 
 /** The public methods that have no RPC. No step applies to them. */
 type LocalMethod =
-  | 'watchStatus'
-  | 'clusterVersion'
-  | 'header'
-  | 'getRaftStatus'
-  | 'storageStatus'
-  | 'close'
+  'watchStatus' | 'clusterVersion' | 'header' | 'getRaftStatus' | 'storageStatus' | 'close'
 
 /** The part of the store that the embedding program may use. Anything not listed is internal. */
 export interface ProgramStore extends Pick<Store, StoreMethod | LocalMethod> {

@@ -143,7 +143,7 @@ export class AuditFile implements AuditOutput {
   }
 
   async #writeAll(bytes: Buffer): Promise<void> {
-    for (let offset = 0; offset < bytes.length && !this.#closed.aborted; ) {
+    for (let offset = 0; offset < bytes.length && !this.#closed.aborted;) {
       try {
         offset += (await this.#file.handle.write(bytes, offset)).bytesWritten
       } catch (error) {

@@ -152,7 +152,7 @@ export class RecordsFileReader {
     while (cursor.frame.kind === kinds.batches) {
       const { payload, position } = cursor.frame
       const batches: Buffer[] = []
-      for (let at = 0; at < payload.length; ) {
+      for (let at = 0; at < payload.length;) {
         const start = at + 4
         at = start + (start <= payload.length ? payload.readUInt32LE(at) : 0)
         if (at > payload.length) throw this.#damaged('invalid batch length', position)

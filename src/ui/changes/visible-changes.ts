@@ -62,6 +62,7 @@ function clip(range: Range, bounds: Range): Range[] {
   if (range.end === '') {
     return range.key >= bounds.key && isBelow(range.key, bounds.end) ? [range] : []
   }
+  // biome-ignore lint/complexity/useMathMinMax: keys are strings
   const key = range.key > bounds.key ? range.key : bounds.key
   const end = range.end !== '\0' && isBelow(range.end, bounds.end) ? range.end : bounds.end
   return isBelow(key, end) ? [{ key, end }] : []

@@ -39,7 +39,7 @@ export function DeletionPreview({ folder, revision, count }: DeletionPreviewProp
 async function readFirst(server: Server, folder: Bytes, revision: number): Promise<KeyDiff[]> {
   const diffs: KeyDiff[] = []
   const request = { ...prefixRange(folder), revision, limit: pageKeys }
-  for (let bytes = 0; diffs.length < maxListedKeys && bytes < maxListedBytes; ) {
+  for (let bytes = 0; diffs.length < maxListedKeys && bytes < maxListedBytes;) {
     const { kvs = [], more } = await server.call<RangeResponse>('kv/range', request)
     for (const kv of kvs) {
       const [key, before] = [fromBase64(kv.key), fromBase64(kv.value)]

@@ -2,11 +2,11 @@ import { Metadata } from '@grpc/grpc-js'
 import { propagation, SpanStatusCode, trace } from '@opentelemetry/api'
 import { W3CTraceContextPropagator } from '@opentelemetry/core'
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   type ReadableSpan,
   SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base'
+  TracerProvider,
+} from '@opentelemetry/sdk-trace'
 import { describe, expect, test } from 'vitest'
 import {
   callCosts,
@@ -125,8 +125,8 @@ describe('slow request logging', () => {
 describe('OpenTelemetry tracing', () => {
   test('records a span per request under the client span, with a child per stage', async () => {
     const exporter = new InMemorySpanExporter()
-    const spanProcessors = [new SimpleSpanProcessor(exporter)]
-    trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }))
+    const spanProcessors = [new SimpleSpanProcessor({ exporter })]
+    trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors }))
     propagation.setGlobalPropagator(new W3CTraceContextPropagator())
     try {
       await using member = await serve(60_000, 60_000)

@@ -224,7 +224,7 @@ async function logIns({ endpoint }: RunningServer, time: RunTime): Promise<void>
   try {
     const answers: Promise<unknown>[] = []
     const startedAt = performance.now()
-    for (let elapsedMs = 0; elapsedMs < time.measureSeconds * 1000; ) {
+    for (let elapsedMs = 0; elapsedMs < time.measureSeconds * 1000;) {
       while (answers.length < (elapsedMs / 1000) * logInsPerSecond) {
         answers.push(client.call(AuthService.authenticate, AuthenticateRequest.create(ann)))
       }

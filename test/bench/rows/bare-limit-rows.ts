@@ -55,7 +55,7 @@ export async function socketEcho(delays?: Delays): Promise<Measurement> {
   try {
     return await medianMicroseconds(async () => {
       socket.write(piece)
-      for (let left = writeBytes; left > 0; ) left -= (await once(socket, 'data'))[0].length
+      for (let left = writeBytes; left > 0;) left -= (await once(socket, 'data'))[0].length
     })
   } finally {
     socket.destroy()

@@ -32,7 +32,7 @@ export async function memoryGrowthMib(pid: number, work: () => Promise<unknown>)
   const before = (await residentMemory(pid)).anonymousMib
   let most = before
   const done = work().then(() => true)
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     isDone = await Promise.race([done, pause(sampleIntervalMs, false)])
     most = Math.max(most, (await residentMemory(pid)).anonymousMib)
   }

@@ -117,7 +117,7 @@ export class Watcher {
 
   #take({ events, canceled, cancelReason }: WatchResponse): void {
     assert(!canceled || cancelReason !== '', `a watch was cancelled: ${cancelReason}`)
-    for (let at = 0; at < events.length; ) {
+    for (let at = 0; at < events.length;) {
       const revision = events[at]?.kv.modRevision ?? 0
       const end = events.findIndex(({ kv }, index) => index > at && kv.modRevision !== revision)
       const next = end < 0 ? events.length : end

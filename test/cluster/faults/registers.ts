@@ -132,7 +132,7 @@ function withoutUnseenWrites(
   const isSeen = ({ operation, returnedAt }: Call<RegisterOperation>) =>
     returnedAt !== Number.POSITIVE_INFINITY || found.has(operation.value)
   // A transaction may have replaced a value that was not otherwise observed.
-  for (let before = -1; before !== found.size; ) {
+  for (let before = -1; before !== found.size;) {
     before = found.size
     for (const call of calls) {
       if (call.operation.kind === 'swap' && isSeen(call)) found.add(call.operation.from)

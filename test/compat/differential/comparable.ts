@@ -3,11 +3,7 @@ import { Event, KeyValue } from '../../../src/wire/index.js'
 
 /** A message as a plain tree, for printing and comparison. */
 export type Comparable =
-  | string
-  | number
-  | boolean
-  | readonly Comparable[]
-  | { readonly [field: string]: Comparable }
+  string | number | boolean | readonly Comparable[] | { readonly [field: string]: Comparable }
 
 /** Header fields that identify a server. Only their presence is compared. */
 const identities = new Set(['clusterId', 'memberId', 'raftTerm'])

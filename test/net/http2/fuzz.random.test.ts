@@ -139,7 +139,7 @@ describe('random bytes', () => {
 
 function splitIntoPackets(bytes: Buffer, sizes: readonly number[]): Buffer[] {
   const packets: Buffer[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = sizes[packets.length % sizes.length] ?? 1
     packets.push(bytes.subarray(at, at + size))
     at += size

@@ -67,7 +67,7 @@ function endingOf({ fields, trailers, body }: Response): Ending {
   const last = { ...fields, ...trailers }
   const encodedMessage = last['grpc-message']
   const messages: string[] = []
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const end = at + 5 + body.readUInt32BE(at + 1)
     messages.push(body.subarray(at + 5, end).toString())
     at = end

@@ -80,7 +80,7 @@ export class Site {
   async retry<T>(what: string, attempt: () => Promise<T>): Promise<T> {
     const { clock } = this.cluster
     let problem: unknown = 'no response'
-    for (const endMs = clock.nowMs() + patienceMs; clock.nowMs() < endMs; ) {
+    for (const endMs = clock.nowMs() + patienceMs; clock.nowMs() < endMs;) {
       let outcome: PromiseSettledResult<T> | undefined
       void Promise.allSettled([attempt()]).then(([settled]) => {
         outcome = settled

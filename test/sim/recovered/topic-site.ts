@@ -51,7 +51,7 @@ export class TopicSite extends Site {
 
   async read(partition: number): Promise<string[]> {
     const records = []
-    for (let [offset, end] = [0, 1]; offset < end; ) {
+    for (let [offset, end] = [0, 1]; offset < end;) {
       const request = wire.ReadRequest.create({ topic, partition, offset, earliest: true })
       const page = await this.call('read', request)
       records.push(...page.records.map(String))

@@ -290,7 +290,7 @@ export class RecordOracle {
     const place = `${partition.topic}/${partition.partition}`
     const served = new Map<string, number>()
     let offset = 0
-    for (let end = 1; offset < end; ) {
+    for (let end = 1; offset < end;) {
       const request = wire.ReadRequest.create({
         ...partition,
         offset,

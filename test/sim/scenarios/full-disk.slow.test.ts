@@ -51,7 +51,7 @@ async function startCluster(names: string[], small: string[], flags: string[] = 
 async function fill(cluster: SimulatedCluster, write: (count: number) => Promise<boolean>) {
   let count = 0
   // A rejection may be temporary, while the log is being truncated.
-  for (let rejections = 0; rejections < 15 && count * value.length < capacityBytes; ) {
+  for (let rejections = 0; rejections < 15 && count * value.length < capacityBytes;) {
     if (await write(count)) [count, rejections] = [count + 1, 0]
     else rejections++
     await cluster.clock.advance(100)

@@ -67,7 +67,7 @@ export class Replicas {
     const { groups, name } = broker
     const { firstOffset = 0, endOffset = 0 } = groups?.status(groupId) ?? {}
     try {
-      for (let offset = firstOffset; offset < endOffset; ) {
+      for (let offset = firstOffset; offset < endOffset;) {
         const found = await this.#world.within(500, groups?.read(groupId, offset))
         if (found === undefined) return `${name} does not respond`
         ledger?.saw(`the replica on ${name}`, offset, found.records)

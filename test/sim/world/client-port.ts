@@ -17,8 +17,7 @@ import { type Bound, boundStore, boundTopics, unbound } from '../../support/boun
 
 /** A write's response, or the status seen by its client and the underlying error. */
 export type WriteResult<T> =
-  | { readonly response: T }
-  | { readonly status: CallStatus; readonly error: unknown }
+  { readonly response: T } | { readonly status: CallStatus; readonly error: unknown }
 
 /**
  * The client port of one process. Writes pass through the server's own request handling and error mapping, so they get

@@ -23,7 +23,7 @@ function filledLog(walStart: number) {
 
 test.each([0, 9, 10, 50, 95, 99])('reads everything after %i in bounded steps', async (start) => {
   const log = filledLog(0)
-  for (let index = start; index < 100; ) {
+  for (let index = start; index < 100;) {
     const { entries = [], last } = (await log.read(index, 300)) ?? {}
     expect(entries.length).toBeGreaterThan(0)
     expect(entries.reduce((sum, { data }) => sum + data.length, 0)).toBeLessThan(700)

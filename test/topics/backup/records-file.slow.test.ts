@@ -109,7 +109,7 @@ test('every truncation, changed byte and missing frame is detected', async () =>
     await expect(check(changed)).rejects.toMatchObject({ code: 'data-corrupt' })
   }
   const [headerBytes, frameHeaderBytes] = [44, 9]
-  for (let start = headerBytes; start < records.length; ) {
+  for (let start = headerBytes; start < records.length;) {
     const end = start + frameHeaderBytes + records.readUInt32LE(start)
     const rest = Buffer.concat([records.subarray(0, start), records.subarray(end)])
     await expect(check(rest)).rejects.toMatchObject({ code: 'data-corrupt' })

@@ -24,7 +24,7 @@ async function appendNumbers(first: number, count: number, id = topic): Promise<
 
 async function readNumbers(groups: PartitionGroups, id = topic): Promise<number[]> {
   const numbers: number[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const read = await members.clock.complete(groups.read(id, offset, { maxBytes: 1000 }))
     if (read.records.length === 0) return numbers
     numbers.push(...textsOf(read.records).map(Number))

@@ -144,7 +144,7 @@ export class StoredPartitions {
 
 async function readAll(records: Records): Promise<[number, number][]> {
   const all: [number, number][] = []
-  for (let offset = records.firstOffset; offset < records.endOffset; ) {
+  for (let offset = records.firstOffset; offset < records.endOffset;) {
     const read = await records.read(offset, {})
     const first = read.nextOffset - read.records.length
     for (const [at, record] of read.records.entries()) all.push([first + at, Number(`${record}`)])

@@ -47,7 +47,7 @@ function runsOf(part: Buffer): Run[] {
     if (end > start) runs.push({ bytes: part.subarray(start, end), lastAt: last - start })
     start = end
   }
-  for (const reader = new Reader(part); reader.more(); ) {
+  for (const reader = new Reader(part); reader.more();) {
     const at = reader.offset
     reader.skip(reader.tag())
     if (part[at] !== part[start] || reader.offset - start > chunkBytes) finish(at)

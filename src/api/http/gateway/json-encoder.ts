@@ -221,7 +221,7 @@ function isOrdered(fields: FieldTable, parts: readonly Buffer[]): boolean {
   let oneofs = 0
   try {
     for (const part of parts) {
-      for (const reader = new Reader(part); reader.more(); ) {
+      for (const reader = new Reader(part); reader.more();) {
         const tag = reader.tag()
         reader.skip(tag)
         const number = tag >>> 3

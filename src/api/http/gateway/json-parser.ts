@@ -163,7 +163,7 @@ class MessageParser {
 
   #skipString(): void {
     const text = this.#text
-    for (let at = this.#at; ; ) {
+    for (let at = this.#at; ;) {
       at = text.indexOf('"', at + 1)
       let backslashes = 0
       while (text.charCodeAt(at - backslashes - 1) === backslash) backslashes++

@@ -129,7 +129,7 @@ export class JsonResponse implements ExchangeListener {
 
   onSent(bytes: number): void {
     let messageBytes = 0
-    for (let rest = bytes; rest > 0; ) {
+    for (let rest = bytes; rest > 0;) {
       const chunk = this.#unsentChunks[0]
       if (chunk === undefined) break
       const taken = Math.min(rest, chunk.jsonBytes)
@@ -211,7 +211,7 @@ export class JsonResponse implements ExchangeListener {
   #write(): void {
     this.#isWriting = true
     try {
-      for (let length = 0; length < chunkLength && this.#canWrite; ) {
+      for (let length = 0; length < chunkLength && this.#canWrite;) {
         const line = this.#lines[0] as Line
         length += line.measurement ? this.#measure(line, line.measurement) : this.#writeChunk(line)
         this.#reportMeasured(line)

@@ -17,7 +17,7 @@ export async function probePlan(
 ): Promise<BaseManifest> {
   const base = await firstReadable(bases, 'snapshot', (each) => isOwnSnapshot(target, each, signal))
   const reader = new ArchiveReader(target, signal)
-  for (let index = base.position.index + 1; index <= through.index; ) {
+  for (let index = base.position.index + 1; index <= through.index;) {
     const { last } = await firstReadable(
       timeline.stretches.filter(
         ({ afterIndex, last }) => afterIndex < index && index <= last.index,

@@ -181,7 +181,7 @@ class Lookahead {
   /** Removes up to `count` buffered bytes. */
   take(count: number): Buffer {
     const taken: Buffer[] = []
-    for (let left = Math.min(count, this.#bytes); left > 0; ) {
+    for (let left = Math.min(count, this.#bytes); left > 0;) {
       const piece = this.#pieces.shift() as Buffer
       this.#bytes -= piece.length
       if (piece.length > left) this.putBack(piece.subarray(left))

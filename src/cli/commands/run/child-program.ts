@@ -1,7 +1,7 @@
 import { type ChildProcess, spawnSync } from 'node:child_process'
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
-import spawn from 'cross-spawn'
+import { spawn } from 'cross-spawn'
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { sleep } from '../../../base/time/timers.js'
@@ -41,8 +41,7 @@ export class ChildProgram implements Program {
       this.#child = child
       child.on('exit', (code, signal) => resolve(signal ? exitCodeOf(signal) : (code ?? 1)))
       child.on('error', (error: NodeJS.ErrnoException) => {
-        // On Windows, it is cmd.exe that starts and then fails to find the command.
-        if (child.pid === undefined || error.code === 'ENOENT') reject(error)
+        if (child.pid === undefined) reject(error)
         else report(`cannot signal the program: ${error.message}`)
       })
     }).catch((error: NodeJS.ErrnoException) => {

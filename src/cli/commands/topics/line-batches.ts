@@ -19,7 +19,7 @@ export async function* lineBatches(input: Readable): AsyncGenerator<Buffer[]> {
   let [unfinishedBytes, lineNumber] = [0, 1]
   for await (const chunk of chunks as AsyncIterable<Buffer>) {
     const lines: Buffer[] = []
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       const end = chunk.indexOf(lineFeed, start)
       const part = chunk.subarray(start, end < 0 ? undefined : end)
       unfinished.push(part)

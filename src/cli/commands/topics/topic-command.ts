@@ -120,7 +120,7 @@ class TopicCommand {
 
   async #list(): Promise<void> {
     const summaries: object[] = []
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const request = { after, linearizable: true }
       const { topics, more } = await this.#retried(TopicsService.listTopics, request)
       for (const topic of topics) this.#print(summaryOf(topic))

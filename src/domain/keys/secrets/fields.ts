@@ -32,7 +32,7 @@ interface OpenValue {
 }
 
 function* tokensOf(text: string, open: readonly unknown[]): Generator<readonly [string, number]> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const tokens = open.length > 0 ? tokensInBrackets : tokensOutside
     tokens.lastIndex = at
     const match = tokens.exec(text)

@@ -37,7 +37,7 @@ export function earliest(
   passes: (revision: number) => boolean,
 ): number {
   let revision = first
-  for (let end = last; revision < end; ) {
+  for (let end = last; revision < end;) {
     const middle = Math.floor((revision + end) / 2)
     if (passes(middle)) end = middle
     else revision = middle + 1

@@ -49,7 +49,7 @@ export function* logRecords(file: Buffer): Generator<Buffer, void> {
   let fragments: Buffer[] = []
   for (let block = 0; block < file.length; block += logBlockBytes) {
     const blockEnd = Math.min(block + logBlockBytes, file.length)
-    for (let at = block; at + fragmentHeaderBytes <= blockEnd; ) {
+    for (let at = block; at + fragmentHeaderBytes <= blockEnd;) {
       const type = file[at + 6]
       const start = at + fragmentHeaderBytes
       at = start + file.readUInt16LE(at + 4)
@@ -129,7 +129,7 @@ export function decompressSnappy(compressed: Buffer): Buffer {
   if (size > maxExpansion * compressed.length) throw new RangeError('invalid block size')
   const output = Buffer.alloc(size)
   const integer = (bytes: number): number => input.slice(bytes).readUIntLE(0, bytes)
-  for (let at = 0; !input.isAtEnd; ) {
+  for (let at = 0; !input.isAtEnd;) {
     const tag = input.byte()
     const kind = tag & 3
     const upper = tag >> 2

@@ -79,7 +79,7 @@ export class TableVerifier {
    * later call retries it
    */
   async verify(sizeBytes: number): Promise<void> {
-    for (let bytes = 0; bytes < sizeBytes && !this.#isDone; ) {
+    for (let bytes = 0; bytes < sizeBytes && !this.#isDone;) {
       const slice = await this.#slices.next().catch((error: unknown) => {
         this.#slices = this.#verifyTables()
         throw error

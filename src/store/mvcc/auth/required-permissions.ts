@@ -11,9 +11,7 @@ import { type KeyRange, keysOf } from '../key-set.js'
 
 /** A required permission: any authenticated user, the root role, or access to a key range. */
 export type RequiredPermission =
-  | 'user'
-  | 'root'
-  | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
+  'user' | 'root' | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
 
 /** Access to every key attached to the lease. */
 export interface LeasePermission {

@@ -64,7 +64,7 @@ function* savedRecords(
   scratch: Uint8Array,
 ): Generator<Uint8Array, void> {
   const { records } = index
-  for (let next: Buffer | undefined = emptyBuffer; next !== undefined; ) {
+  for (let next: Buffer | undefined = emptyBuffer; next !== undefined;) {
     const copies = new KeyRecords(scratch)
     next = index.visitAll(next, keysPerTurn, (record) => {
       if (!copies.hasCapacityFor(records.keyBytes(record))) return false
@@ -111,7 +111,7 @@ function* savedDeletions(
   scratch: Uint8Array,
 ): Generator<Uint8Array, void> {
   const { records, tombstones } = index
-  for (let next: number | undefined = tombstones.first; next !== undefined; ) {
+  for (let next: number | undefined = tombstones.first; next !== undefined;) {
     const copies = new KeyRecords(scratch)
     next = tombstones.visitFrom(next, revision, (record, main, sub) => {
       if (!copies.hasCapacityFor(records.keyBytes(record))) return false

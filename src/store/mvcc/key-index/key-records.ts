@@ -189,7 +189,7 @@ export class KeyRecords {
     this.#segments.adopt(memory)
     this.#end = start + unitsPerSegment
     this.#limit = this.#end
-    for (let unit = 1; unit * 8 < memory.length; ) {
+    for (let unit = 1; unit * 8 < memory.length;) {
       const record = start + unit
       unit += unitsFor(this.keyBytes(record))
       this.#count(segment, 1)

@@ -73,7 +73,7 @@ export class ChangeSearch {
   async #findPuts(span: KeySpan): Promise<void> {
     const { index, keysPerTurn } = this.#reader
     if (this.#examined++ >= keysPerTurn) await this.#pause()
-    for (let start: Uint8Array | undefined = span.start; start !== undefined; ) {
+    for (let start: Uint8Array | undefined = span.start; start !== undefined;) {
       start = index.visitLeaves({ start, end: span.end }, ({ records, changedAt }, from, to) => {
         if (changedAt < this.#range.fromRevision) return true
         if (this.#examined >= keysPerTurn) return false

@@ -160,7 +160,7 @@ class Best<Item extends object> {
     const { request, span, revision, scratch } = this.#choice
     const sample = takeForUnorderedSort(request)
     const end = sample ?? Number.POSITIVE_INFINITY
-    for (let rest: KeySpan | undefined = span; rest !== undefined; ) {
+    for (let rest: KeySpan | undefined = span; rest !== undefined;) {
       const limit = Math.min(this.#reader.keysPerTurn, end - this.items.length)
       rest = yield* read(rest, { revision, limit })
       scratch.shrinkTo(this.#bytes)

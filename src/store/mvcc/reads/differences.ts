@@ -64,7 +64,7 @@ export class Comparison {
     for (const { start, end } of this.#spans) {
       let isStopped = false
       let isAtEnd = false
-      for (let next: Uint8Array | undefined = start; next !== undefined && !isAtEnd; ) {
+      for (let next: Uint8Array | undefined = start; next !== undefined && !isAtEnd;) {
         yield* this.pace()
         this.#hasSoughtEnd = false
         next = index.visitAll(next, Number.POSITIVE_INFINITY, (record) => {

@@ -132,7 +132,7 @@ export function* readRecords(
 ): Steps<EncodedKeyValues> {
   const { index, keysPerTurn } = reader
   const fields: Buffer[] = []
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     if (at > 0) yield* otherWork(reader)
     const found = new FoundVersions(reader)
     const names: KeyValue[] = []
@@ -154,7 +154,7 @@ export function* readRecords(
 /** Counts the keys in the span at `revision`. */
 export function* countKeys(reader: KeyReader, span: KeySpan, revision: number): Steps<number> {
   let total = 0
-  for (let rest = span; ; ) {
+  for (let rest = span; ;) {
     const { count, next } = reader.index.countAt(rest, revision, reader.keysPerTurn)
     total += count
     if (next === undefined) return total

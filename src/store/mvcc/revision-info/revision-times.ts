@@ -51,7 +51,7 @@ export class RevisionTimes {
   /** The first revision after a time, which is `revision + 1` if there is none yet. */
   firstAfter(timeMs: number): number {
     let after = this.oldest
-    for (let end = this.revision + 1; after < end; ) {
+    for (let end = this.revision + 1; after < end;) {
       const middle = Math.floor((after + end) / 2)
       if (this.timeOf(middle) <= timeMs) after = middle + 1
       else end = middle

@@ -169,7 +169,7 @@ export class RowCache {
     this.#remove(old)
     const { bytes } = old
     const chunk = this.#startChunk(bytes)
-    for (let at = 0; at < old.usedBytes && chunk.liveBytes < old.liveBytes; ) {
+    for (let at = 0; at < old.usedBytes && chunk.liveBytes < old.liveBytes;) {
       const size = headerBytes + bytes.readUInt32LE(at)
       const record = bytes.readUInt32LE(at + recordOffset)
       if (record !== 0) {
@@ -185,7 +185,7 @@ export class RowCache {
   #release(chunk: Chunk): void {
     this.#remove(chunk)
     const { bytes, usedBytes, liveBytes } = chunk
-    for (let at = 0; liveBytes > 0 && at < usedBytes; ) {
+    for (let at = 0; liveBytes > 0 && at < usedBytes;) {
       const end = at + headerBytes + bytes.readUInt32LE(at)
       const record = bytes.readUInt32LE(at + recordOffset)
       if (record !== 0) this.add(record, bytes.subarray(at + headerBytes, end))

@@ -16,7 +16,7 @@ export async function* readRows(
   const scan = view.scan(range)
   const limit = chunkRows[range.priority ?? 'read']
   try {
-    for (let ahead = readAhead(scan, limit); ; ) {
+    for (let ahead = readAhead(scan, limit); ;) {
       const rows = await ahead
       if (rows.length === 0) return
       ahead = readAhead(scan, limit)

@@ -153,7 +153,7 @@ class ScanMeter {
     const { records } = index
     const maxWork = keysPerTurn * slotsPerKey
     let keys = 0
-    for (let start: Uint8Array | undefined = span.start; start !== undefined; ) {
+    for (let start: Uint8Array | undefined = span.start; start !== undefined;) {
       yield* this.#pace()
       start = index.visitLeaves({ start, end: span.end }, (leaf, from, to) => {
         if (this.#work >= maxWork + keysPerTurn) return false

@@ -233,7 +233,7 @@ function* allHaveValue(
   span: KeySpan,
 ): Steps<boolean> {
   const take = { revision, limit: reader.keysPerTurn, maxBytes: bytesPerTurn, share: scratch }
-  for (let unread = span; ; ) {
+  for (let unread = span; ;) {
     const { keyValues, rest } = yield* readKeys(reader, unread, take)
     scratch.shrinkTo(0)
     if (!keyValues.keyValues.every(({ value }) => hasValue(compare, value))) return false

@@ -219,7 +219,7 @@ export class WriteTransaction implements KeyReader {
   *#deleteSpan(span: KeySpan): Steps<number> {
     const before = this.#changes.length
     const main = this.#base + 1
-    for (let rest = span; ; ) {
+    for (let rest = span; ;) {
       const sub = this.#changes.length
       const next = this.index.deleteSpan(rest, main, sub, this.keysPerTurn, (record) => {
         this.#addTombstone(record)
@@ -290,7 +290,7 @@ export class WriteTransaction implements KeyReader {
   affectedKeys(): KeySet {
     const keyAt = (sub: number) => (this.#changes[sub] as KeyValue).byteKey
     const ranges: KeyRange[] = []
-    for (let first = 0; first < this.#changes.length; ) {
+    for (let first = 0; first < this.#changes.length;) {
       const last = this.#runEnds?.get(first) ?? first
       ranges.push({ start: keyAt(first), end: singleKey(keyAt(last)).end })
       first = last + 1

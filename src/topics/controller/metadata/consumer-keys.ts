@@ -18,7 +18,7 @@ export async function* offsetKeys(
   signal: CancelSignal,
 ): AsyncGenerator<Buffer> {
   const page = { rangeEnd: zeroByte, limit: keysPerPage, keysOnly: true, serializable: true }
-  for (let from = zeroByte; ; ) {
+  for (let from = zeroByte; ;) {
     const { kvs, more } = await store.range({ ...page, key: from }, { signal, caller: program })
     yield* kvs.map(({ key }) => key).filter((key) => key.includes(offsetsFolder))
     const last = kvs.at(-1)

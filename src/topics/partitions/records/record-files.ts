@@ -347,7 +347,7 @@ export function* intactBatchesIn(file: Buffer, firstOffset: number): Generator<R
   let nextOffset = firstOffset
   /** Where the batch at `nextOffset` starts. */
   let nextAt = 0
-  for (let at = 0; at + headerBytes < file.length; ) {
+  for (let at = 0; at + headerBytes < file.length;) {
     const length = file.readUInt32LE(at)
     const end = at + headerBytes + length
     // Testing the offset first keeps the search from computing a checksum at most positions.

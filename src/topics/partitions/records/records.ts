@@ -192,7 +192,7 @@ export class Records {
 
   /** Yields the batches from `offset` to `endOffset` in chunks. */
   async *batches(offset: number, endOffset: number, maxBytes: number): AsyncGenerator<Buffer[]> {
-    for (let next = offset; next < endOffset; ) {
+    for (let next = offset; next < endOffset;) {
       const reader = new BatchReader(next, maxBytes)
       await this.#read(reader, endOffset)
       next = reader.nextOffset

@@ -38,7 +38,7 @@ export async function fetchBatches(
       options.transport.sendRequest(member, Buffer.from(writer.view()), signal),
     )
     const batches: RecordBatch[] = []
-    for (const reader = new ByteReader(response); reader.remaining > 0; ) {
+    for (const reader = new ByteReader(response); reader.remaining > 0;) {
       batches.push({ baseOffset: reader.uint53(), data: reader.bytes(reader.uint32()) })
     }
     return batches
@@ -53,7 +53,7 @@ export async function* allBatchesOf(
   request: Omit<BatchRequest, 'offset'>,
   options: SurveyOptions,
 ): AsyncGenerator<RecordBatch> {
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const batches = await fetchBatches(member, { ...request, offset }, options)
     if (typeof batches === 'string') throw new MetastoreError('partition-leaderless')
     const last = batches.at(-1)

@@ -57,7 +57,7 @@ async function overwriteUnreadable(
     return readBatch(header, await reader.read(position + headerBytes, length), length)
   }
   let position = 0
-  for (let offset = first; offset < end; ) {
+  for (let offset = first; offset < end;) {
     const batch = await batchAt(position)
     if (batch?.baseOffset === offset) {
       offset = endOffsetOf(batch)

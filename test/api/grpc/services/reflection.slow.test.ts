@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs'
-import descriptor from 'protobufjs/ext/descriptor/index.js'
+import descriptor from 'protobufjs/ext/descriptor.js'
 import { describe, expect, test } from 'vitest'
 import {
   ServerReflectionV1alphaService,

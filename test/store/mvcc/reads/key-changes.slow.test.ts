@@ -32,7 +32,7 @@ const heartbeats = puts(100, (at) => `nodes/${at}`)
 async function read({ state }: StateHarness, from: number, maxRows: number, keys?: KeySet) {
   const events: Event[] = []
   const options = { keys, previousOf: everything, maxRows, maxBytes: 100_000 }
-  for (let next = from; next <= state.revision; ) {
+  for (let next = from; next <= state.revision;) {
     const { batches, nextRevision } = await state.read(next, state.revision, options)
     events.push(...batches.flatMap((batch) => batch.events))
     next = nextRevision

@@ -68,7 +68,7 @@ const wholeScans = {
 const scans: Record<string, Scan> = {
   ...wholeScans,
   'watch history': async (state) => {
-    for (let next = 6; next <= 9; ) {
+    for (let next = 6; next <= 9;) {
       next = (await state.read(next, 9, { maxRows: 1, maxBytes: 1000 })).nextRevision
     }
   },

@@ -161,7 +161,7 @@ test('a power loss during creation, appends, retention or reclaiming is not dama
     await stored.start(false, 12 * 1024)
     await stored.open()
     const work = async () => {
-      for (const { records } = stored.replica; ; ) {
+      for (const { records } = stored.replica; ;) {
         await stored.appendOne()
         await stored.appendOne()
         const to = Math.max(0, records.endOffset - (seed % 4))
