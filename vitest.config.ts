@@ -25,7 +25,7 @@ const ordinary = {
   expect,
   testTimeout: 120_000 * Math.max(1, effort),
   // Keeps transformed modules between runs, keyed by their contents. `npm ci` clears the cache.
-  experimental: { fsModuleCache: true },
+  fsModuleCache: true,
 }
 
 /**
@@ -129,8 +129,6 @@ const grpcJs = {
 
 /** These repeat files of other projects. Tests that iterate over `hostKinds` need no entry. */
 const repeats: Projects = {
-  // The fast tests that neither `slow` nor `simulation` repeats.
-  'fast-only': { ...fast, exclude: [...fast.exclude, `${simulated}/**`, random] },
   'grpc-js-member': {
     ...ordinary,
     env: grpcJs,

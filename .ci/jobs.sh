@@ -37,12 +37,6 @@ paired_job() {
   job "$@"
 }
 
-# on_node VERSION COMMAND...: runs the command with a Node version from .ci/install-runtimes.
-on_node() {
-  PATH="$PWD/.runtimes/node-$1/bin:$PATH" "${@:2}"
-}
-export -f on_node
-
 usage() {
   echo "usage: $0 [--parallel] [JOB...]"
   echo 'Runs the named jobs, or all of them. --parallel starts them all at once, and needs about two cores per job.'
@@ -90,7 +84,6 @@ install_packages() {
 set_up() (
   flock 9
   install_packages
-  .ci/install-runtimes
   if ((${#selected[@]} == ${#names[@]})) || ! npm ls --depth=0 &>/dev/null; then npm ci; fi
   node scripts/build-if-changed.js
 ) 9<.ci/jobs.sh

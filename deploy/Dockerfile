@@ -2,7 +2,7 @@
 #   docker build -f deploy/Dockerfile -t metastore .
 #   docker run -p 127.0.0.1:2379:2379 -v metastore:/data metastore
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY . .
 # An installed package or an unpacked archive has no build scripts, so it is given the archive's layout here.
@@ -20,12 +20,15 @@ RUN if [ -d src ]; then \
     && install -D deploy/launcher.sh bin/metastore && install -D /usr/local/bin/node runtime/bin/node \
     && cp /usr/local/LICENSE runtime/ && chmod -R a+rX /opt/metastore; \
   fi
+# Node needs this library, which Debian's image lacks.
+RUN cp -L /usr/lib/*-linux-gnu*/libatomic.so.1 /opt/
 
 FROM debian:bookworm-slim
 # The launcher loads jemalloc for a member. It only saves memory, so a build without a Debian mirror continues.
 RUN apt-get update && apt-get install --yes --no-install-recommends libjemalloc2 \
   || echo 'warning: jemalloc is not installed, so members will use more memory' >&2; \
   rm -rf /var/lib/apt/lists/*
+COPY --from=build /opt/libatomic.so.1 /usr/lib/
 COPY --from=build /opt/metastore /opt/metastore
 # The user and the `node` command are those of the Node images, for existing volumes and health checks.
 RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \

@@ -44,7 +44,7 @@ jobs:
     timeout-minutes: ${{ inputs.timeout-minutes || 60 }}
     # .ci/run installs Debian's packages as root, and its power-loss job mounts loop devices.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
@@ -73,7 +73,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       # This also builds dist/.
       - run: npm ci

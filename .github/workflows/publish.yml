@@ -37,7 +37,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: scripts/release.sh --check "${GITHUB_REF_NAME#v}"
       - name: Require a tag whose Release workflow succeeded
@@ -114,9 +114,9 @@ jobs:
           name: packages
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
-      # Some releases of Node 24 come with an npm that cannot stage.
+      # Early releases of Node 26 come with an npm that cannot stage.
       - run: npm install --global 'npm@^11.15.0'
       # Without "./", npm takes the path for a GitHub repository. Any --tag, even latest, turns off its check for a higher version.
       - name: Stage the package

@@ -36,7 +36,7 @@ jobs:
       # The archives contain this runtime.
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
           check-latest: true
       - run: npm ci

@@ -29,19 +29,6 @@ const assignNamespaceExports: Plugin = {
 }
 
 /**
- * Each `import()` becomes `require()`, because Jest supports only that. Node 22 before 22.12 cannot require a library that
- * is an ES module, and gets the `import()` back. Such a library must therefore never be imported statically.
- */
-const importWhatRequireRejects: Plugin = {
-  name: 'import-what-require-rejects',
-  renderChunk: (code) =>
-    code.replace(
-      /Promise\.resolve\(\)\.then\(\(\) => [^()]*__toESM\(require\(("(?!\.|node:)[^"]+")\), 1\)\)/g,
-      '$&.catch((error) => error?.code === "ERR_REQUIRE_ESM" ? import($1) : Promise.reject(error))',
-    ),
-}
-
-/**
  * One character beyond Latin-1 makes V8 keep a whole file at two bytes per character, and ASCII decodes fastest. Editors
  * take the doc comments from the type declarations. Names and layout stay, for readable stack traces.
  */
@@ -59,13 +46,14 @@ export async function compile(): Promise<void> {
 async function compileForNode(): Promise<void> {
   const { output: files } = await build({
     ...inputOptions([commandEntry, ioThreadEntry, ...libraryEntries, ...preludes]),
-    plugins: [assignNamespaceExports, importWhatRequireRejects],
+    plugins: [assignNamespaceExports],
     output: {
       ...compactText,
       dir: output,
       format: 'cjs',
       exports: 'named',
       chunkFileNames: 'chunks/[name].js',
+      // Jest supports only `require()`.
       dynamicImportInCjs: false,
       strict: true,
     },

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { ByteString } from '../../src/base/encoding/bytes.js'
 import type { Engine, EngineView, Row, RowRange } from '../../src/store/engine/index.js'
@@ -98,7 +98,7 @@ function modelRows(model: Model, range: RowRange): Row[] {
 export function describeModel(under: EngineUnderTest): void {
   test('matches a model after random commits, flushes, views and scans', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
         const { engine: fresh, dispose } = await under.create()
         try {
           await runAgainstModel(fresh, steps)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { connect, type Metastore, MetastoreError, TestClock } from '../../src/index.js'
 import * as requests from '../../src/wire/generated/request-fields.js'
@@ -106,7 +106,7 @@ describe('arbitrary arguments to the embedded store', () => {
     ),
   ])('%s succeeds, or rejects without side effects', async (method, request) => {
     const options = mostly(fc.constant(undefined))
-    const property = fc.asyncProperty(mostly(request), options, async (...given) => {
+    const property = fc.property(mostly(request), options, async (...given) => {
       await attempt(server.store, method, ...given)
     })
     await fc.assert(property, { numRuns: cases(300) })
@@ -115,7 +115,7 @@ describe('arbitrary arguments to the embedded store', () => {
 
   test('a watch is created or rejected, and writes still succeed', async () => {
     const request = mostly(requestOf(requests.watchCreateRequestFields))
-    const property = fc.asyncProperty(request, anything, async (create, id) => {
+    const property = fc.property(request, anything, async (create, id) => {
       const stream = server.store.watch({ send: () => true })
       await attempt(stream, 'create', create)
       await server.store.put({ key: 'a' })
@@ -126,7 +126,7 @@ describe('arbitrary arguments to the embedded store', () => {
   })
 
   test('stores strings and bytes unchanged, and throws a TypeError for other values', async () => {
-    const property = fc.asyncProperty(fc.oneof(bytes, anything), async (value = '') => {
+    const property = fc.property(fc.oneof(bytes, anything), async (value = '') => {
       const error = await attempt(server.store, 'put', { key: 'a', value })
       const isText = typeof value === 'string' && value !== '\ud800'
       if (isText || value instanceof Uint8Array)
@@ -150,7 +150,7 @@ describe.each([
       fc.tuple(fc.constant('put'), text, text, options),
       fc.tuple(fc.constantFrom('get', 'getEntry', 'list', 'delete', 'leader'), text, options),
     )
-    const property = fc.asyncProperty(call, async ([method, ...given]) => {
+    const property = fc.property(call, async ([method, ...given]) => {
       await attempt(client, method, ...given)
     })
     await fc.assert(property, { numRuns: cases(1000) })

@@ -21,7 +21,7 @@ tar -cf "$root/srv/base-image.tar" -C "$root" --exclude={./srv,./usr/share,./var
 install /dev/stdin "$root/usr/sbin/policy-rc.d" <<<$'#!/bin/sh\nexit 101'
 DEBIAN_FRONTEND=noninteractive unshare --pid --fork --root="$root" --mount-proc bash -ec '
   apt-get install --yes --no-install-recommends systemd-sysv dbus udev kmod e2fsprogs sudo curl procps iproute2 \
-    etcd-server etcd-client docker.io docker-cli docker-buildx docker-compose iptables
+    etcd-server etcd-client docker.io docker-cli docker-buildx docker-compose iptables libatomic1
   systemctl disable etcd containerd docker docker.socket
   systemctl mask getty.target timers.target e2scrub_reap systemd-logind
   cd /srv

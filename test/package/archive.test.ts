@@ -17,7 +17,7 @@ import { s3Variables } from '../support/s3-variables.js'
 import { StartedProcess } from '../support/started-process.js'
 import { commandsToProduction, followProductionPage } from './production-page.js'
 import { emptyProject, type Project } from './project.js'
-import { projectRoot, runtimeBin } from './user.js'
+import { projectRoot } from './user.js'
 
 const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'))
 const platform = `${process.platform}-${process.arch}`
@@ -29,10 +29,7 @@ let etcd: string
 
 beforeAll(async () => {
   project = await emptyProject()
-  // The build rejects a distribution's Node, which cannot be moved to another machine.
-  const isPortable = !process.config.variables.node_shared_openssl
-  const node = isPortable ? process.execPath : join(runtimeBin('node-24'), 'node')
-  execFileSync(node, ['--import', 'tsx', 'scripts/release-bundle.ts', project.path], {
+  execFileSync(process.execPath, ['--import', 'tsx', 'scripts/release-bundle.ts', project.path], {
     cwd: projectRoot,
   })
 

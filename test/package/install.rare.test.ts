@@ -4,7 +4,7 @@ import { expect, inject, test } from 'vitest'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import { s3Variables } from '../support/s3-variables.js'
 import { commitWorkingTree, installTools } from './artifacts.js'
-import { emptyProject, expectServesOnEveryNode } from './project.js'
+import { emptyProject, expectServes } from './project.js'
 import { projectRoot, userEnvironment } from './user.js'
 
 const tools = installTools(inject('scratch'))
@@ -29,7 +29,7 @@ async function expectLocalInstall([command, ...args]: string[]): Promise<void> {
   const globalModules = join(project.path, 'global', 'lib', 'node_modules')
   mkdirSync(globalModules, { recursive: true })
   await project.run(command, ...args)
-  await expectServesOnEveryNode(project, join(project.path, 'node_modules', '.bin', 'metastore'))
+  await expectServes(project, join(project.path, 'node_modules', '.bin', 'metastore'))
   expect(await project.run('npx', '--offline', 'metastore', '--version')).toContain('etcd Version')
   project.add('programs')
   expect(await project.run('node', 'embed.mjs')).toBe('ok\n')
@@ -44,7 +44,7 @@ async function expectLocalInstall([command, ...args]: string[]): Promise<void> {
 async function expectGlobalInstall([command, ...args]: string[]): Promise<void> {
   await using project = await emptyProject(globalFolders)
   await project.run(command, ...args)
-  await expectServesOnEveryNode(project, join(project.path, 'global', 'bin', 'metastore'))
+  await expectServes(project, join(project.path, 'global', 'bin', 'metastore'))
 }
 
 const sources = { tarball: inject('tarball'), gitUrl: commitWorkingTree(inject('scratch')) }

@@ -5,14 +5,14 @@ import { build } from 'esbuild'
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { installTools } from './artifacts.js'
 import { emptyProject, type Project, startCommand } from './project.js'
-import { nodeVersions, runtimeBin } from './user.js'
+import { runtimeBin } from './user.js'
 
 const tools = installTools(inject('scratch'))
 let project: Project
 
 beforeAll(async () => {
   project = await emptyProject()
-  const others = ['@types/node@20', 'jest@30', 'jest-environment-jsdom@30', 'vitest@4', 'pino@10']
+  const others = ['@types/node@26', 'jest@30', 'jest-environment-jsdom@30', 'vitest@5', 'pino@10']
   await project.run('npm', 'install', '--prefer-offline', inject('tarball'), ...others)
   project.add('programs')
   project.add('runners')
@@ -32,18 +32,18 @@ test('arethetypeswrong reports nothing', async () => {
   expect(await project.run(attw, ...args)).toContain('No problems found')
 })
 
-test.each(nodeVersions)('on Node %s, import and require return the same classes', async (node) => {
-  expect(await project.runOn(node, 'node', 'same-classes.mjs')).toBe('ok\n')
-  expect(await project.runOn(node, 'node', 'embed.mjs')).toBe('ok\n')
+test('import and require return the same classes', async () => {
+  expect(await project.run('node', 'same-classes.mjs')).toBe('ok\n')
+  expect(await project.run('node', 'embed.mjs')).toBe('ok\n')
 })
 
-test.each(nodeVersions)('on Node %s, every library loads, and encryption works', async (node) => {
-  expect(await project.runOn(node, 'node', 'libraries.cjs')).toBe('ok\n')
+test('every library loads, and encryption works', async () => {
+  expect(await project.run('node', 'libraries.cjs')).toBe('ok\n')
   const command = 'node_modules/.bin/metastore'
-  const metastore = (...args: string[]) => project.runOn(node, command, ...args)
-  const [file, key] = [`${node}.db`, `--backup-key-file=cluster-${node}/a/backup.key`]
-  await metastore('init', 'a=localhost', '--dir', `cluster-${node}`, '--backup-url', '/backups')
-  await using server = await startCommand(project, command, node)
+  const metastore = (...args: string[]) => project.run(command, ...args)
+  const [file, key] = ['snapshot.db', '--backup-key-file=cluster/a/backup.key']
+  await metastore('init', 'a=localhost', '--dir', 'cluster', '--backup-url', '/backups')
+  await using server = await startCommand(project, command)
   await metastore('snapshot', 'save', file, key, '--endpoints', server.url)
   expect(readFileSync(join(project.path, file), 'latin1')).toMatch(/^age-encryption/)
   expect(await metastore('snapshot', 'status', file, key)).toContain('checksum: valid')

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** A single corruption of a buffer. */
 export interface Mutation {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 export function varint(value: bigint | number): number[] {
   const bytes: number[] = []

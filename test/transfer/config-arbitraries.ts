@@ -1,6 +1,6 @@
 // Values and trees that file formats get wrong, for the tests of exported configuration files.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { type ConfigFormat, fromText, writeConfigFile } from '../../src/transfer/index.js'
 
 const pieces = [

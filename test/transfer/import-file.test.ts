@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { ExportWriter, fromText, readImportFile } from '../../src/transfer/index.js'
@@ -185,7 +185,7 @@ describe.each(['json', 'yaml'] as const)('a %s export', (format) => {
       { selector: ([key]) => key },
     )
     await fc.assert(
-      fc.asyncProperty(pairs, async (all) => {
+      fc.property(pairs, async (all) => {
         expect(await read(exported(format, '', all))).toEqual(Object.fromEntries(all))
       }),
       { numRuns: 20 },

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { jsonValues } from '../../src/client/values.js'
 import { readConfigFile } from '../../src/member/configuration/index.js'
@@ -68,7 +68,7 @@ test.each<[string, string, Reader]>([
   ['YAML in the editor', yaml, (text) => questionAbout(yaml, text)],
   ['JSON in the client', json, (text) => void jsonValues().decode(Buffer.from(text))],
 ])('no message about %s quotes a secret', async (_, text, read) => {
-  const property = fc.asyncProperty(damaged(text), async (text) => {
+  const property = fc.property(damaged(text), async (text) => {
     const told = await (async () => read(text))().catch((error: unknown) => error)
     expect(inspect(told, { depth: 9 })).not.toMatch(leak)
   })

@@ -1,6 +1,6 @@
 // With default flags, what a file says reaches every reader.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
 import { schemaProblems } from '../../src/cli/commands/transfer/schema-check.js'
@@ -83,21 +83,18 @@ async function imported(format: ConfigFormat, pairs: string[][]) {
 }
 
 test.each(nestedFormats)('%s keeps its values, types and spellings', async (format) => {
-  const property = fc.asyncProperty(
-    settings(fc.oneof(quoted, typedValue(format))),
-    async (pairs) => {
-      const { expectExports, ...readers } = await imported(format, pairs)
-      const object = mapped(pairs, parsedOf)
-      const variables = mapped(pairs, variableOf)
-      expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
-      await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
-    },
-  )
+  const property = fc.property(settings(fc.oneof(quoted, typedValue(format))), async (pairs) => {
+    const { expectExports, ...readers } = await imported(format, pairs)
+    const object = mapped(pairs, parsedOf)
+    const variables = mapped(pairs, variableOf)
+    expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
+    await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
+  })
   await fc.assert(property, { numRuns: cases(50) })
 })
 
 test.each(flatFormats)('%s keeps its text', async (format) => {
-  const property = fc.asyncProperty(settings(quoted), async (pairs) => {
+  const property = fc.property(settings(quoted), async (pairs) => {
     const { variables, config, validated, driftOverTyped, expectExports } = await imported(
       format,
       pairs,

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { cases } from '../support/effort.js'
 import {
@@ -16,8 +16,8 @@ const runs = { numRuns: cases(60) }
 describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name', ({ type }) => {
   const codec = codecOf(type)
 
-  test('encodes like protobufjs, omitting defaults', () => {
-    fc.assert(
+  test('encodes like protobufjs, omitting defaults', async () => {
+    await fc.assert(
       fc.property(messages(type), (message) => {
         const expected = Buffer.from(type.encode(toProtobufjs(type, message)).finish())
         expect(codec.encode(toOurs(type, message))).toEqual(expected)
@@ -26,8 +26,8 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
     )
   })
 
-  test('decodes what protobufjs encodes', () => {
-    fc.assert(
+  test('decodes what protobufjs encodes', async () => {
+    await fc.assert(
       fc.property(messages(type), (message) => {
         const bytes = type.encode(toProtobufjs(type, message)).finish()
         expect(comparable(codec.decode(bytes))).toEqual(comparable(toOurs(type, message)))
@@ -36,8 +36,8 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
     )
   })
 
-  test('skips unknown fields', () => {
-    fc.assert(
+  test('skips unknown fields', async () => {
+    await fc.assert(
       fc.property(messages(type), unknownFields, unknownFields, (message, before, after) => {
         const bytes = codec.encode(toOurs(type, message))
         const decoded = codec.decode(Buffer.concat([before, bytes, after]))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   EncodedKeyValues,
@@ -48,8 +48,8 @@ function encodedOf(keyValue: KeyValue | undefined): Buffer {
   return keyValue?.encoded ?? Buffer.alloc(0)
 }
 
-test('a response with individual keys encodes as usual', () => {
-  fc.assert(
+test('a response with individual keys encodes as usual', async () => {
+  await fc.assert(
     fc.property(rows, fc.nat(), fc.boolean(), (sizes, count, more) => {
       const response = RangeResponse.create({ header, kvs: inOrder(sizes), more, count })
       expect(EncodingRangeResponse.encode(response).equals(RangeResponse.encode(response))).toBe(
@@ -60,8 +60,8 @@ test('a response with individual keys encodes as usual', () => {
 })
 
 describe('a response with pre-encoded keys', () => {
-  test('is byte-identical to one with individual keys', () => {
-    fc.assert(
+  test('is byte-identical to one with individual keys', async () => {
+    await fc.assert(
       fc.property(rows, fc.nat(), fc.boolean(), (sizes, one, more) => {
         const kvs = inOrder(sizes)
         const middle = one % (kvs.length + 1)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../src/base/errors/errors.js'
 import {
@@ -18,15 +18,15 @@ const malformed = expect.objectContaining({ code: 'malformed-message', status: '
 describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name', ({ type }) => {
   const codec = codecOf(type)
 
-  test('garbage decodes or is rejected as malformed', () => {
-    fc.assert(
+  test('garbage decodes or is rejected as malformed', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => decodesOrRefuses(codec, bytes)),
       { numRuns: cases(100) },
     )
   })
 
-  test('a truncated message decodes or is rejected as malformed', () => {
-    fc.assert(
+  test('a truncated message decodes or is rejected as malformed', async () => {
+    await fc.assert(
       fc.property(messages(type, 2), (message) => {
         const bytes = codec.encode(toOurs(type, message))
         for (let end = 0; end < Math.min(bytes.length, 200); end++) {
@@ -37,8 +37,8 @@ describe.each(messageTypes.map((type) => ({ name: nameOf(type), type })))('$name
     )
   })
 
-  test('a message with one byte changed decodes or is rejected as malformed', () => {
-    fc.assert(
+  test('a message with one byte changed decodes or is rejected as malformed', async () => {
+    await fc.assert(
       fc.property(messages(type, 2), fc.nat(), fc.nat({ max: 255 }), (message, place, byte) => {
         const bytes = Buffer.from(codec.encode(toOurs(type, message)))
         if (bytes.length > 0) bytes[place % bytes.length] = byte

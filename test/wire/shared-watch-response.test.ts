@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   Event,
@@ -25,10 +25,10 @@ function put(valueBytes: number): Event {
 }
 
 describe('a shared response', () => {
-  test('is byte-identical to an unshared response', () => {
+  test('is byte-identical to an unshared response', async () => {
     const ids = fc.array(fc.bigInt({ min: -1n, max: 2n ** 63n - 1n }), { minLength: 1 })
     const sizes = fc.array(fc.constantFrom(0, 10, 5000, 20_000), { maxLength: 4 })
-    fc.assert(
+    await fc.assert(
       fc.property(ids, sizes, fc.boolean(), (watchIds, valueSizes, fragment) => {
         const events = valueSizes.map(put)
         const shared = new SharedEvents(header, events, fragment)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Event, KeyValue, PutRequest, WatchResponse } from '../../src/wire/index.js'
 import { Writer } from '../../src/wire/writer.js'
@@ -7,8 +7,8 @@ import { bytesField } from '../support/wire-bytes.js'
 const chunkBytes = 256
 
 describe('Writer', () => {
-  test('never modifies bytes that it has returned', () => {
-    fc.assert(
+  test('never modifies bytes that it has returned', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: 3 * chunkBytes }), { maxLength: 60 }), (sizes) => {
         const writer = new Writer(chunkBytes)
         const finished = sizes.map((size, index) => {
@@ -21,8 +21,8 @@ describe('Writer', () => {
     )
   })
 
-  test('lengths stay correct when a message outgrows its chunk', () => {
-    fc.assert(
+  test('lengths stay correct when a message outgrows its chunk', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat({ max: chunkBytes }), { minLength: 1, maxLength: 12 }),
         (sizes) => {

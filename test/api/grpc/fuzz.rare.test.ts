@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
 import { smallRequestBytes } from '../../../src/net/rpc/requests/request-limits.js'
@@ -54,7 +54,7 @@ const beginning: readonly (readonly [path: string, ...fields: Buffer[]])[] = [
 
 test('malformed and extreme requests are rejected or treated like their canonical form', async () => {
   await fc.assert(
-    fc.asyncProperty(calls, async (list) => {
+    fc.property(calls, async (list) => {
       await using member = await FuzzedMember.open()
       await using twin = await FuzzedMember.open()
       for (const [path, ...fields] of beginning) {
@@ -79,7 +79,7 @@ test('reflection handles malformed and extreme requests', async () => {
   )[0]?.resolvedRequestType as protobuf.Type
   const methods = [ServerReflectionV1Service, ServerReflectionV1alphaService]
   await fc.assert(
-    fc.asyncProperty(damagedMessage(type), fc.constantFrom(...methods), async (message, each) => {
+    fc.property(damagedMessage(type), fc.constantFrom(...methods), async (message, each) => {
       const stream = member.client.open({ ...each.serverReflectionInfo, request: asTheyAre })
       stream.send(message)
       await stream.until(() => stream.received.length > 0)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { FairBudget, maxWaitingRequests } from '../../../src/base/budgets/fair-budget.js'
@@ -16,9 +16,9 @@ test('a small item passes the large ones of other clients, but not those of its 
   expect(order.slice(3)).toEqual(['a2', 'a3'])
 })
 
-test('waiting clients are served in order, and within one item each of equal shares', () => {
+test('waiting clients are served in order, and within one item each of equal shares', async () => {
   const costs = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, size: 'medium' })
-  fc.assert(
+  await fc.assert(
     fc.property(costs, costs, (...lanes) => {
       const queue = new FairQueue<[number, number]>()
       for (const [client, lane] of lanes.entries()) {

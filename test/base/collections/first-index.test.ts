@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { firstIndex } from '../../../src/base/collections/collections.js'
 
-test('returns the lower bound in a sorted list, or its length', () => {
+test('returns the lower bound in a sorted list, or its length', async () => {
   const item = fc.integer({ min: 0, max: 20 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(item), item, (items, bound) => {
       const sorted = items.sort((left, right) => left - right)
       const found = sorted.findIndex((each) => each >= bound)

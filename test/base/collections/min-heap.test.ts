@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type HeapItem, MinHeap } from '../../../src/base/collections/min-heap.js'
 
@@ -6,14 +6,14 @@ function item(rank: number): HeapItem {
   return { rank, place: -1 }
 }
 
-test('the head has the lowest rank after any add, raise, remove or rebuild', () => {
+test('the head has the lowest rank after any add, raise, remove or rebuild', async () => {
   const step = fc.oneof(
     { weight: 4, arbitrary: fc.record({ add: fc.nat(100) }) },
     { weight: 2, arbitrary: fc.record({ remove: fc.nat() }) },
     { weight: 2, arbitrary: fc.record({ raise: fc.nat(), by: fc.nat(50) }) },
     { weight: 1, arbitrary: fc.record({ rebuild: fc.array(fc.nat(100)) }) },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
       const queue = new MinHeap<HeapItem>()
       let items: HeapItem[] = []

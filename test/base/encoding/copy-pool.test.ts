@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { CopyPool } from '../../../src/base/encoding/copy-pool.js'
 
 const mebibyte = 1024 * 1024
 
-test('a copy stays intact until it is released, and for good once it is shared', () => {
+test('a copy stays intact until it is released, and for good once it is shared', async () => {
   const step = fc.record({
     bytes: fc.integer({ min: 20_000, max: 33_000 }),
     lag: fc.nat(30),
@@ -27,7 +27,7 @@ test('a copy stays intact until it is released, and for good once it is shared',
     }
     return true
   })
-  fc.assert(property, { numRuns: 10 })
+  await fc.assert(property, { numRuns: 10 })
 })
 
 test('a full pool makes no copies, and reuses its memory after a release', () => {

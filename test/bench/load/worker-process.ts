@@ -12,7 +12,7 @@ let program: Promise<string> | undefined
 async function bundleWorker(): Promise<string> {
   const outfile = join((await temporaryFolder('load-worker')).path, 'worker.cjs')
   const entryPoints = [fileURLToPath(new URL('./worker.ts', import.meta.url))]
-  await build({ entryPoints, outfile, bundle: true, platform: 'node', target: 'node20' })
+  await build({ entryPoints, outfile, bundle: true, platform: 'node', target: 'node26' })
   return outfile
 }
 

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, test } from 'vitest'
 import { fromText, writeConfigFile } from '../../../src/transfer/index.js'
 import { nestKeys, toObject } from '../../../src/transfer/keys/index.js'
@@ -24,8 +24,8 @@ const run = (program: string, ...args: string[]) =>
     maxBuffer: 2 ** 28,
   })
 
-describe('.env', () => {
-  const values = fc.sample(awkwardText, cases(2000))
+describe('.env', async () => {
+  const values = await fc.sample(awkwardText, cases(2000))
   const variables = values.map((value, at) => ({ name: `VALUE_${at}`, value }))
 
   /** Writes the values that the export accepts to one file, and returns them. */

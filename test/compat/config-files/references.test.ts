@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { expandReferences } from '../../../src/transfer/keys/index.js'
 import { cases } from '../../support/effort.js'
@@ -31,7 +31,7 @@ const { template } = fc.letrec((tie) => ({
 
 test('references have the values that Docker Compose gives them', async () => {
   await using folder = await temporaryFolder('references')
-  const values = fc.sample(template, cases(2000))
+  const values = await fc.sample(template, cases(2000))
   const entries = [
     ...Object.entries(variables),
     ...values.map((value, at) => [`V${at}`, `<${value}>`]),

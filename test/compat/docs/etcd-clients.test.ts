@@ -1,6 +1,5 @@
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { runtimeBin } from '../../package/user.js'
 import { clusterWithUser } from './etcd-clients.js'
 
 test("the manual's etcdctl, etcd3 and grpc-js examples work on a cluster from init", async () => {
@@ -12,9 +11,7 @@ test("the manual's etcdctl, etcd3 and grpc-js examples work on a cluster from in
 
   await writeFile(path('etcd3.mjs'), await example(/from 'etcd3'/))
   await writeFile(path('grpc.mjs'), await example(/proto-loader/))
-  for (const node of ['node-20', 'node-26']) {
-    const run = (file: string) => shell(`. app/env; "${runtimeBin(node)}/node" ${file}`)
-    expect(await run('etcd3.mjs')).toBe('8080\n')
-    expect(await run('grpc.mjs')).toBe(`hello\nterm ${term}, leader ${leader}\n`)
-  }
+  const run = (file: string) => shell(`. app/env; "${process.execPath}" ${file}`)
+  expect(await run('etcd3.mjs')).toBe('8080\n')
+  expect(await run('grpc.mjs')).toBe(`hello\nterm ${term}, leader ${leader}\n`)
 }, 180_000)

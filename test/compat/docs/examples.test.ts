@@ -2,7 +2,6 @@ import { readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { basename, delimiter, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { freePorts } from '../../../src/embed/testing/free-ports.js'
-import { runtimeBin } from '../../package/user.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -61,13 +60,12 @@ async function startProject() {
   }
 }
 
-/** JavaScript runs as it is on the oldest supported Node, whichever version runs this test. */
 async function runExample(project, language: string, code: string) {
   const isTest = code.includes("from 'vitest'")
   const file = join(project.path, `example${isTest ? '.test' : ''}.m${language}`)
   await writeFile(file, code)
   const tools = join(projectRoot, 'node_modules', '.bin')
-  const runtime = language === 'js' ? join(runtimeBin('node-20'), 'node') : join(tools, 'tsx')
+  const runtime = language === 'js' ? process.execPath : join(tools, 'tsx')
   const { code: exitCode, output } = await StartedProcess.run({
     command: isTest ? join(tools, 'vitest') : runtime,
     args: isTest ? ['run', '--root', project.path, basename(file)] : [file],

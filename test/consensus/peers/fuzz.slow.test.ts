@@ -1,5 +1,5 @@
 import { Metadata } from '@grpc/grpc-js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { expect, test } from 'vitest'
 import type { Codec } from '../../../src/base/encoding/bytes.js'
@@ -109,7 +109,7 @@ test('corrupt and nonsensical peer RPCs terminate without affecting the leader o
   const metadata = Metadata.fromHttp2Headers(callMetadata(caller, memberId))
   const client = new RawClient(endpoint)
   const answered = new Set<string>()
-  const property = fc.asyncProperty(callsTo(clusterId, raftTerm), async ([method, messages]) => {
+  const property = fc.property(callsTo(clusterId, raftTerm), async ([method, messages]) => {
     const stream = client.open(
       { ...PeerService[method], request: asTheyAre, response: asTheyAre },
       metadata,

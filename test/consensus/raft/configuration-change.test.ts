@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { changed, encodeChange } from '../../../src/consensus/raft/configuration-change.js'
 import {
@@ -103,8 +103,8 @@ describe('change encoding', () => {
     context: fc.uint8Array({ maxLength: 20 }),
   })
 
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(anyChange, (written) => {
         const read = decodeChange(Buffer.from(encodeChange(written as ConfigurationChange)))
         expect({ ...read, context: [...read.context] }).toEqual({

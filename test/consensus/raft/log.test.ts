@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Entry } from '../../../src/consensus/raft/index.js'
@@ -9,12 +9,12 @@ function entry(index: number): Entry {
 }
 
 describe('EntryRing', () => {
-  it('matches an array under any sequence of operations', () => {
+  it('matches an array under any sequence of operations', async () => {
     const step = fc.tuple(
       fc.constantFrom('push', 'dropBefore', 'dropFrom', 'reset'),
       fc.nat({ max: 300 }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const ring = new EntryRing(1)
         let model: Entry[] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
   configurationOf,
@@ -25,7 +25,7 @@ const run = fc.noBias(fc.array(event, { maxLength: 2_000, size: 'max' }))
 const runs = Math.max(60, cases(150))
 
 describe('a cluster with random faults', () => {
-  it("preserves Raft's safety properties and recovers when the faults stop", () => {
+  it("preserves Raft's safety properties and recovers when the faults stop", async () => {
     const seen = {
       elections: 0,
       replacedTails: 0,
@@ -36,7 +36,7 @@ describe('a cluster with random faults', () => {
       joint: 0,
       earlyCommits: 0,
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), run, (seed, events) => {
         const cluster = new RandomCluster(seed)
         for (const each of events) cluster.perform(each)
@@ -60,14 +60,14 @@ describe('a cluster with random faults', () => {
   it.each([
     [readAtLeaderCommit.name, readAtLeaderCommit, /sees what was committed before it/],
     [learnerCommitsEarly.name, learnerCommitsEarly, /is durable on a quorum/],
-  ])('finds a planted bug: %s', (_name, { inject }, violation) => {
+  ])('finds a planted bug: %s', async (_name, { inject }, violation) => {
     onTestFinished(inject())
     const isSafe = fc.property(fc.nat(), run, (seed, events) => {
       const cluster = new RandomCluster(seed)
       for (const each of events) cluster.perform(each)
     })
-    const { errorInstance } = fc.check(isSafe, { endOnFailure: true, numRuns: 1000, seed: 1 })
-    expect(String(errorInstance)).toMatch(violation)
+    const search = fc.assert(isSafe, { endOnFailure: true, numRuns: 1000, seed: 1 })
+    expect(await search.catch(({ cause }) => String(cause))).toMatch(violation)
   })
 })
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { FrameParser } from '../../../src/net/http2/frame-parser.js'
 import { ConnectionError, clientPreface } from '../../../src/net/http2/protocol.js'
@@ -86,11 +86,11 @@ const packetBytes = fc.array(fc.integer({ min: 1, max: 500 }), {
 })
 
 describe('random bytes', () => {
-  test('are parsed to the same frames however they are split', () => {
+  test('are parsed to the same frames however they are split', async () => {
     const randomBytes = fc
       .uint8Array({ maxLength: 300 })
       .map((bytes) => Buffer.concat([clientPreface, bytes]))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(clientBytes, randomBytes), packetBytes, (bytes, sizes) => {
         expect(framesOf(bytes, sizes)).toEqual(framesOf(bytes, [bytes.length + 1]))
       }),
@@ -112,7 +112,7 @@ describe('random bytes', () => {
     test('cause a response or a close, without affecting other connections', async () => {
       let streamId = 1
       await fc.assert(
-        fc.asyncProperty(clientBytes, packetBytes, async (bytes, sizes) => {
+        fc.property(clientBytes, packetBytes, async (bytes, sizes) => {
           const client = await server.silentClient()
           client.decodesHeaders = false
           for (const packet of splitIntoPackets(bytes, sizes)) client.socket.write(packet)

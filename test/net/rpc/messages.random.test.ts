@@ -1,6 +1,6 @@
 import { getDefaultHighWaterMark, setDefaultHighWaterMark } from 'node:stream'
 import { deflateSync, gzipSync } from 'node:zlib'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { errorCodes, frameTypes } from '../../../src/net/http2/protocol.js'
 import { stream, unary } from '../../../src/net/rpc/method.js'
@@ -69,7 +69,7 @@ describe.each(hostKinds)('the %s host', (kind) => {
       const texts = fc.array(fc.string({ maxLength: 300, unit }), { maxLength: 20 })
       const cuts = fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 })
       await fc.assert(
-        fc.asyncProperty(texts, cuts, async (sent, sizes) => {
+        fc.property(texts, cuts, async (sent, sizes) => {
           const messages = sent.map((text) => `t${Buffer.from(text)}`)
           const body = Buffer.concat(messages.map(framed))
           const id = caller.begin(talk)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { nextTurn } from '../../../src/base/time/timers.js'
 import { Channel, maxBatchBytes } from '../../../src/net/threads/channel.js'
@@ -35,7 +35,7 @@ test('records of any size arrive whole and in order', async () => {
   const length = fc.oneof(fc.nat(20), nearBatch, fc.nat(3 * maxBatchBytes))
   const record = fc.tuple(fc.nat(22), fc.maxSafeNat(), fc.maxSafeNat(), length, fc.boolean())
   await fc.assert(
-    fc.asyncProperty(fc.array(record), async (records) => {
+    fc.property(fc.array(record), async (records) => {
       const { channel, received } = loop()
       const sent = records.map(([kind, id, a, length, isSplit]) => {
         const bytes = Buffer.alloc(length, `${id}`)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type ByteString, emptyBuffer } from '../../../src/base/encoding/bytes.js'
 import { OrderedMap } from '../../../src/store/engine/ordered-map.js'
@@ -36,9 +36,9 @@ const operation = fc.oneof(
 )
 
 describe('an ordered map', () => {
-  test('matches a model after random writes, as does every snapshot', () => {
+  test('matches a model after random writes, as does every snapshot', async () => {
     const run = fc.array(operation, { maxLength: 3000, size: 'max' })
-    fc.assert(
+    await fc.assert(
       fc.property(run, keyText, keyText, (operations, one, other) => {
         const map = new OrderedMap()
         const model: Model = new Map()

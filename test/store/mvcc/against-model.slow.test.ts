@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { ApplyOutcome } from '../../../src/store/mvcc/index.js'
@@ -178,7 +178,7 @@ for (const engine of ['memory', 'level'] as const) {
   describe(`mvcc over the ${engine} engine`, () => {
     test('matches the naive model for every revision, count and historical event', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(action, { maxLength: 30 }), async (actions) => {
+        fc.property(fc.array(action, { maxLength: 30 }), async (actions) => {
           const harness = await StateHarness.open(engine)
           try {
             const model = new Model()

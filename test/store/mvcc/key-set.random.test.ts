@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeySet } from '../../../src/store/mvcc/key-set.js'
 import { cases } from '../../support/effort.js'
@@ -15,8 +15,8 @@ const range = fc
 const isIn = ({ start, end }: { start: string; end: string | undefined }, key: string) =>
   start <= key && (end === undefined || key < end)
 
-test('a set covers a range if it contains all of its keys', () => {
-  fc.assert(
+test('a set covers a range if it contains all of its keys', async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 6 }), range, (ranges, asked) => {
       // Only an unbounded range includes keys after the last letter.
       const keys = [...letters, 'z'].filter((key) => isIn(asked, key))
@@ -33,8 +33,8 @@ test('a reversed range is covered if its start is', () => {
   expect(set.covers({ start: 'b', end: 'a' })).toBe(false)
 })
 
-test('a set overlaps a range if it has any of its keys', () => {
-  fc.assert(
+test('a set overlaps a range if it has any of its keys', async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 3 }), range, (ranges, asked) => {
       const keys = [...letters].filter((key) => isIn(asked, key))
       const hasAny = keys.some((key) => ranges.some((each) => isIn(each, key)))

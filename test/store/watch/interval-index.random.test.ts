@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   afterAllKeys,
@@ -48,7 +48,7 @@ const interval = fc
   .map(([start, end]) => ({ start, end }))
 
 describe('an interval index', () => {
-  test('finds exactly the members whose interval contains the key, after any additions and removals', () => {
+  test('finds exactly the members whose interval contains the key, after any additions and removals', async () => {
     const step = fc.oneof(
       { weight: 3, arbitrary: interval.map((add) => ({ add })) },
       { weight: 2, arbitrary: fc.nat().map((remove) => ({ remove })) },
@@ -57,7 +57,7 @@ describe('an interval index', () => {
         arbitrary: fc.array(key, { minLength: 1, maxLength: 5 }).map((ask) => ({ ask })),
       },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 150, size: 'max' }), (steps) => {
         const index = new IntervalIndex<Member>()
         const members: Member[] = []

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Event, EventType, type WatchResponse } from '../../../src/wire/index.js'
 import { cases } from '../../support/effort.js'
@@ -267,7 +267,7 @@ test.each([1, 3, 512])(
   'each watch receives exactly its events, once and in order, after random steps (%d per turn)',
   async (costPerTurn) => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 120, size: 'max' }), async (steps) => {
         const run = new Run(costPerTurn)
         for (const step of steps) await run.take(step)
         await run.finish()

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import { TopicsService } from '../../../src/wire/generated/services.js'
@@ -28,7 +28,7 @@ test('rejects malformed topic requests without side effects', async () => {
   await a.create('orders', 1, 1)
   await a.append('orders', 0, 'kept')
   await fc.assert(
-    fc.asyncProperty(fc.oneof(...calls), async ({ method, message }) => {
+    fc.property(fc.oneof(...calls), async ({ method, message }) => {
       const encoded = { name: '', encode: () => message, decode: (bytes: Buffer) => bytes }
       const raw = { ...method, request: encoded } as MethodDescriptor<unknown, unknown>
       const result = await a.raw.unary(raw, undefined)

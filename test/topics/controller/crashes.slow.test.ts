@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { LeaderListener } from '../../../src/topics/partitions/index.js'
 import { cases } from '../../support/effort.js'
@@ -6,7 +6,7 @@ import type { AlterGroups } from './simulated-brokers.js'
 import { TopicsRun } from './topics-run.js'
 
 test('after random crashes, replicas match assignments and acknowledged records appear exactly once', async () => {
-  const play = fc.asyncProperty(fc.nat(), (seed) => new TopicsRun(seed).play())
+  const play = fc.property(fc.nat(), (seed) => new TopicsRun(seed).play())
   await fc.assert(play, { numRuns: cases(5) })
 })
 
@@ -26,9 +26,9 @@ const plantedBugs: Record<string, AlterGroups> = {
 }
 
 test.each(Object.entries(plantedBugs))('detects when %s', async (_bug, alter) => {
-  const play = fc.asyncProperty(fc.nat(), (seed) => new TopicsRun(seed, alter).play())
-  const report = await fc.check(play, { numRuns: 5, endOnFailure: true })
-  expect(report.failed).toBe(true)
+  const play = fc.property(fc.nat(), (seed) => new TopicsRun(seed, alter).play())
+  const run = fc.assert(play, { numRuns: 5, endOnFailure: true })
+  await expect(run).rejects.toThrow('Property failed')
 })
 
 /** Simulates deriving group IDs from the name of the only topic. Everything else works normally. */

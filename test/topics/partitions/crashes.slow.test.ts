@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { PartitionGroups } from '../../../src/topics/partitions/index.js'
 import { cases } from '../../support/effort.js'
@@ -155,6 +155,6 @@ class CrashRun {
 }
 
 test('acknowledged records keep their offsets across random crashes', async () => {
-  const play = fc.asyncProperty(fc.nat(), (seed) => CrashRun.play(seed))
+  const play = fc.property(fc.nat(), (seed) => CrashRun.play(seed))
   await fc.assert(play, { numRuns: cases(30) })
 })

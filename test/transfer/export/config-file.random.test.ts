@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   type ConfigFormat,
@@ -22,7 +22,7 @@ const modes = configFormats.flatMap((format) => [[format, false] as const, [form
 test.each(modes)('%s is imported as the same keys (typed: %s)', async (format, isTyped) => {
   const isFlat = format === 'env' || format === 'properties'
   const typed = isFlat ? awkwardText.map((text) => JSON.stringify(text)) : typedValue(format)
-  const roundTrip = fc.asyncProperty(keysWith(isTyped ? typed : awkwardText), async (drawn) => {
+  const roundTrip = fc.property(keysWith(isTyped ? typed : awkwardText), async (drawn) => {
     const pairs = drawn.map(([key, value], at) => {
       return [format === 'env' ? `V${at}` : isFlat ? `${key}.${at}` : key, value]
     })

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import type { DescField, DescMessage, JsonValue } from '@bufbuild/protobuf'
 import { create, fromBinary, ScalarType, toBinary, toJson } from '@bufbuild/protobuf'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { chunkLength, JsonEncoder } from '../../../../src/api/http/gateway/json-encoder.js'
 import type { BytesForm } from '../../../../src/api/http/gateway/json-messages.js'
@@ -100,7 +100,7 @@ function messages(type: DescMessage, depth = 0): fc.Arbitrary<object> {
 }
 
 describe('the JSON encoder', () => {
-  test('matches protobuf-es for every response type, also when merged or split anywhere', () => {
+  test('matches protobuf-es for every response type, also when merged or split anywhere', async () => {
     for (const type of new Set(responseTypes)) {
       const encoded = messages(type).map((fields) => encode(type, fields))
       const property = fc.property(encoded, encoded, fc.nat(), (first, second, cut) => {
@@ -115,7 +115,7 @@ describe('the JSON encoder', () => {
           expect(json(first, second)).toBe(expectedJson(type, merged, form))
         }
       })
-      fc.assert(property, { numRuns: cases(5) })
+      await fc.assert(property, { numRuns: cases(5) })
     }
   })
 

@@ -1,5 +1,5 @@
 import { parseEnv } from 'node:util'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../../../src/cli/commands/run/environment.js'
 import { ExportContent } from '../../../../src/cli/commands/transfer/export-content.js'
@@ -73,7 +73,7 @@ function merge(base, override) {
 test('config, run and export agree on random layers', async () => {
   const layer = fc.tuple(objects(2), fc.integer({ min: 1, max: 3 }))
   await fc.assert(
-    fc.asyncProperty(fc.array(layer, { minLength: 2, maxLength: 4 }), async (layers) => {
+    fc.property(fc.array(layer, { minLength: 2, maxLength: 4 }), async (layers) => {
       const { config, run, exported } = consumers(
         ...layers.map(([object, depth]) => Object.fromEntries(split(object, depth))),
       )

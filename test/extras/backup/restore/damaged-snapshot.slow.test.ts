@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { cases } from '../../../support/effort.js'
 import { openMemberStore } from '../../../support/member-store.js'
@@ -68,7 +68,7 @@ test('a damaged file is either restored, or rejected in one line without leftove
   const used = [...whole.keys()].filter((at) => whole[at] !== 0)
   const [file, dataDirectory] = [`${folder.path}/snapshot.db`, `${folder.path}/data`]
   await fc.assert(
-    fc.asyncProperty(fc.array(damage, { minLength: 1, maxLength: 2 }), async (damages) => {
+    fc.property(fc.array(damage, { minLength: 1, maxLength: 2 }), async (damages) => {
       await writeFile(
         file,
         damages.reduce((before, change) => change(before, used), whole),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { BlockReader, HpackDecoder } from '../../../../src/net/http2/hpack/decoder.js'
 import { HuffmanDecoder } from '../../../../src/net/http2/hpack/huffman.js'
@@ -274,10 +274,10 @@ describe('a malformed block', () => {
   })
 })
 
-test('random bytes are decoded or rejected with an HpackError', () => {
+test('random bytes are decoded or rejected with an HpackError', async () => {
   let refused = 0
   let decoded = 0
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 }), (blocks) => {
       const decoder = newDecoder()
       for (const block of blocks) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
   codeBits,
@@ -59,8 +59,8 @@ describe('the Huffman code', () => {
     expect(decode(encode(all))).toBe(all)
   })
 
-  test('round-trips any string at the length that huffmanBytes returns', () => {
-    fc.assert(
+  test('round-trips any string at the length that huffmanBytes returns', async () => {
+    await fc.assert(
       fc.property(latin1, (text) => {
         const bytes = encode(text)
         expect(bytes.length).toBe(huffmanBytes(text))

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect, type IncomingHttpHeaders } from 'node:http2'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, expect, test } from 'vitest'
 import { HpackDecoder } from '../../../../src/net/http2/hpack/decoder.js'
 import { HpackEncoder, type OutgoingField } from '../../../../src/net/http2/hpack/encoder.js'
@@ -27,8 +27,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ peerBytes: fc.nat({ max: maxDecoderBytes }) }) },
 )
 
-test('fields round-trip across many blocks and table sizes', () => {
-  fc.assert(
+test('fields round-trip across many blocks and table sizes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 30 }),
       fc.constantFrom(0, 100, 400, 4096, 9000),
@@ -48,8 +48,8 @@ test('fields round-trip across many blocks and table sizes', () => {
   )
 })
 
-test('identical blocks decode identically while the table version is unchanged', () => {
-  fc.assert(
+test('identical blocks decode identically while the table version is unchanged', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(field, { maxLength: 4 }), { maxLength: 20 }), (lists) => {
       const encoder = new HpackEncoder({ maxTableBytes: 300 })
       const decoder = new HpackDecoder({ maxTableBytes: 300, maxListBytes: 1e6 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MessageReader } from '../../../../src/net/rpc/requests/message-reader.js'
 import { framed } from '../../../support/test-service.js'
@@ -71,11 +71,11 @@ describe('MessageReader', () => {
     expect(reader.bufferedBytes).toBe(0)
   })
 
-  test('reads the same messages regardless of chunking and read timing', () => {
+  test('reads the same messages regardless of chunking and read timing', async () => {
     const steps = fc.array(fc.record({ bytes: fc.integer({ min: 1, max: 90 }), asks: fc.nat(3) }), {
       minLength: 1,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.string({ maxLength: 60 })), steps, (texts, plan) => {
         const body = Buffer.concat(texts.map(framed))
         const reader = new MessageReader(1000, undefined)

@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
 import { type Clock, systemClock } from '../../../../src/base/time/clock.js'
@@ -160,11 +160,11 @@ describe('reclaiming disk space', () => {
   })
 })
 
-test('finds a byte string between two others unless they are adjacent', () => {
+test('finds a byte string between two others unless they are adjacent', async () => {
   const bytes = fc
     .uint8Array({ maxLength: 12 })
     .map((array) => Buffer.from(array).toString('latin1'))
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (left, right) => {
       fc.pre(left !== right)
       const [low, high] = left < right ? [left, right] : [right, left]

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { anonymous } from '../../../../src/base/caller.js'
 import { MemoryEngine } from '../../../../src/store/engine/index.js'
@@ -113,26 +113,23 @@ describe('the permission check on the keys of a lease', () => {
         (setup: Setup) => setup.change({ userGrantRole: { user: 'ann', role: 'ann' } }),
       ),
     )
-    const property = fc.asyncProperty(
-      fc.array(step, { maxLength: 30, size: 'max' }),
-      async (steps) => {
-        const setup = await Setup.open()
-        await setup.grant('a', 'b', READWRITE)
-        await setup.attach(20)
-        for (const run of steps) {
-          await run(setup)
-          const keys = setup.state.attachedKeys(1n).map(String)
-          for (const user of ['ann', 'unknown', '']) {
-            for (const access of ['read', 'write'] as const) {
-              const expected = keys.every((start) =>
-                setup.permits(user, { access, keys: { start, end: `${start}\0` } }),
-              )
-              expect(setup.permits(user, { lease: 1n, leaseAccess: access })).toBe(expected)
-            }
+    const property = fc.property(fc.array(step, { maxLength: 30, size: 'max' }), async (steps) => {
+      const setup = await Setup.open()
+      await setup.grant('a', 'b', READWRITE)
+      await setup.attach(20)
+      for (const run of steps) {
+        await run(setup)
+        const keys = setup.state.attachedKeys(1n).map(String)
+        for (const user of ['ann', 'unknown', '']) {
+          for (const access of ['read', 'write'] as const) {
+            const expected = keys.every((start) =>
+              setup.permits(user, { access, keys: { start, end: `${start}\0` } }),
+            )
+            expect(setup.permits(user, { lease: 1n, leaseAccess: access })).toBe(expected)
           }
         }
-      },
-    )
+      }
+    })
     await fc.assert(property, { numRuns: cases(20) })
   })
 

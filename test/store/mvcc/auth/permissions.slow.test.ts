@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { cases } from '../../../support/effort.js'
 import { holes } from './holes.js'
@@ -18,7 +18,7 @@ async function run(taken: readonly Step[]): Promise<Trial> {
 
 test('access decisions match the model for random permissions and requests', async () => {
   const seen = { judged: 0, refused: 0 }
-  const property = fc.asyncProperty(steps, async (taken) => {
+  const property = fc.property(steps, async (taken) => {
     const { judged, refused } = await run(taken)
     seen.judged += judged
     seen.refused += refused
@@ -30,13 +30,13 @@ test('access decisions match the model for random permissions and requests', asy
 })
 
 describe('detects a missing check for', () => {
-  const property = fc.asyncProperty(steps, async (taken) => void (await run(taken)))
+  const property = fc.property(steps, async (taken) => void (await run(taken)))
   for (const [name, plant] of Object.entries(holes)) {
     test(name, async () => {
       const close = plant()
       try {
-        const { failed } = await fc.check(property, { numRuns: 400, endOnFailure: true })
-        expect(failed).toBe(true)
+        const run = fc.assert(property, { numRuns: 400, endOnFailure: true })
+        await expect(run).rejects.toThrow('Property failed')
       } finally {
         close()
       }

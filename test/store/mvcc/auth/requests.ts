@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Caller } from '../../../../src/base/caller.js'
 import type { Store } from '../../../../src/store/index.js'
 import {

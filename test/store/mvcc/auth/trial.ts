@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import type { Store } from '../../../../src/store/index.js'
 import {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { imageOf, restoreImage } from '../../../../src/store/mvcc/key-index/index-image.js'
 import {
@@ -246,8 +246,8 @@ class Pair {
 }
 
 describe('the key index', () => {
-  test('matches the reference implementation for lookups, counts and compaction', () => {
-    fc.assert(
+  test('matches the reference implementation for lookups, counts and compaction', async () => {
+    await fc.assert(
       fc.property(
         fc.array(someOperation, { minLength: 1, maxLength: 1000, size: 'max' }),
         fc.array(fc.tuple(someKeys, someEnd, fc.nat({ max: 20 })), { minLength: 5, maxLength: 5 }),

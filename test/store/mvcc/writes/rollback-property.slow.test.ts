@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MemoryEngine } from '../../../../src/store/engine/index.js'
 import { KeyValueState } from '../../../../src/store/mvcc/index.js'
@@ -126,7 +126,7 @@ test.each([
 ] as const)(
   'a rollback to any point equals the state there, and can be undone (%s)',
   async (kind, runs) => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(action, { minLength: 15, maxLength: 40 }),
       async (actions) => {
         const member = await StateHarness.open(kind)
