@@ -150,6 +150,13 @@ module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mo
     })
   })
 
+  test('a server generates its own certificate', async () => {
+    const dataDirectory = await newDataDirectory()
+    const settings = { 'auto-tls': true }
+    const server = closing(await Metastore.create({ dataDirectory, settings }))
+    expect(server.endpoints[0]).toMatch(/^https:/)
+  })
+
   test('no fake timer is ever scheduled', async () => {
     mocks.useFakeTimers()
     const server = await Metastore.create()
