@@ -70,7 +70,8 @@ test.each<[string, string, Reader]>([
 ])('no message about %s quotes a secret', async (_, text, read) => {
   const property = fc.property(damaged(text), async (text) => {
     const told = await (async () => read(text))().catch((error: unknown) => error)
-    expect(inspect(told, { depth: 9 })).not.toMatch(leak)
+    // File names in a stack trace can hold any letters.
+    expect(inspect(told, { depth: 9 }).replace(/^ +at .*:\d+:\d+/gm, '')).not.toMatch(leak)
   })
   await fc.assert(property, { seed: 1, numRuns: 400 })
 })

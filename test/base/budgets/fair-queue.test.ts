@@ -19,7 +19,7 @@ test('a small item passes the large ones of other clients, but not those of its 
 test('waiting clients are served in order, and within one item each of equal shares', async () => {
   const costs = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, size: 'medium' })
   await fc.assert(
-    fc.property(costs, costs, (...lanes) => {
+    fc.property(fc.tuple(costs, costs), (lanes) => {
       const queue = new FairQueue<[number, number]>()
       for (const [client, lane] of lanes.entries()) {
         for (const [index, cost] of lane.entries()) queue.push(`${client}`, cost, [client, index])
