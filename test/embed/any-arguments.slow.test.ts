@@ -106,7 +106,7 @@ describe('arbitrary arguments to the embedded store', () => {
     ),
   ])('%s succeeds, or rejects without side effects', async (method, request) => {
     const options = mostly(fc.constant(undefined))
-    const property = fc.property(mostly(request), options, async (...given) => {
+    const property = fc.property(fc.tuple(mostly(request), options), async (given) => {
       await attempt(server.store, method, ...given)
     })
     await fc.assert(property, { numRuns: cases(300) })
