@@ -7,7 +7,7 @@ import { ChunkedBody } from './chunked-body.js'
 import { Exchange, type Fields, type Handshake } from './exchange.js'
 import { respondAfterHalfClose } from './half-close.js'
 import { reportIdleConnections } from './idle-reports.js'
-import { decliningResponse, UpgradableRequest } from './upgrades.js'
+import { decliningResponse, opensWebSocket } from './upgrades.js'
 
 /** Clients that take longer to send their request headers are disconnected. */
 const headersTimeoutMs = 10_000
@@ -53,7 +53,7 @@ export class Http1Server {
         connectionsCheckingInterval: checkIntervalMs,
         keepAliveTimeout: 0,
         maxHeaderSize: maxHeaderBytes,
-        IncomingMessage: UpgradableRequest,
+        shouldUpgradeCallback: opensWebSocket,
       },
       respond,
     )

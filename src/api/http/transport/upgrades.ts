@@ -1,28 +1,11 @@
-import { IncomingMessage, ServerResponse } from 'node:http'
+import { type IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 
-/** The requests that Node's parser has flagged as upgrades. */
-const flagged = new WeakSet<IncomingMessage>()
-
 /**
- * A request that counts as an upgrade only if it opens a WebSocket to the gateway.
- *
- * Once a server has an `upgrade` listener, Node stops parsing HTTP at any `Upgrade` header, such as
- * the `h2c` that curl and Java send with ordinary requests. Node 20 lacks `shouldUpgradeCallback`, so
- * this overrides the property that Node consults.
+ * Whether a request opens a WebSocket to the gateway. By default, Node would stop parsing HTTP at
+ * any `Upgrade` header, such as the `h2c` that curl and Java send with ordinary requests.
  */
-export class UpgradableRequest extends IncomingMessage {
-  get upgrade(): boolean {
-    return flagged.has(this) && (this.method === 'CONNECT' || opensWebSocket(this))
-  }
-
-  set upgrade(isUpgrade: boolean) {
-    if (isUpgrade) flagged.add(this)
-    else flagged.delete(this)
-  }
-}
-
-function opensWebSocket({ method, url = '', headers }: IncomingMessage): boolean {
+export function opensWebSocket({ method, url = '', headers }: IncomingMessage): boolean {
   const hasBody = Number(headers['content-length'] ?? 0) > 0 || 'transfer-encoding' in headers
   const isWebSocket = headers.upgrade?.toLowerCase() === 'websocket'
   return method === 'GET' && isWebSocket && !hasBody && /^\/v3(?:beta)?\//.test(url)
