@@ -26,8 +26,8 @@ const earlyOptimization = [
  */
 const steadyHeapGrowth = '--heap-growing-percent=200'
 /**
- * Node 24 lets the young generation grow to 64 MiB and collects it when it is 80% full. At everyday
- * load that takes seconds, and the dead buffers that pile up meanwhile cause full collections.
+ * V8 collects the young generation when it is 80% full. At everyday load that takes seconds, and dead
+ * buffers pile up meanwhile.
  */
 const earlyScavenges = '--minor-gc-task-trigger=25'
 /** V8's default. Near saturation, more requests are in flight and would survive early scavenges. */
@@ -39,25 +39,18 @@ const saturatedShare = 0.7
 const largeHeapBytes = 2 * 1024 ** 3
 
 /**
- * V8's flags are not a stable interface, so each version gets only those that were tested on it. All
- * are thresholds that V8 reads on each use, which makes them safe to change while it runs.
+ * Node 26's V8. Its flags are not a stable interface, so any other version gets none. All are
+ * thresholds that V8 reads on each use, which makes them safe to change while it runs.
  */
-const flagsByV8Version: Readonly<Record<string, readonly string[]>> = {
-  // Node 20
-  '11.3': [steadyHeapGrowth],
-  // Node 22
-  '12.4': [steadyHeapGrowth],
-  // Node 24
-  '13.6': [...earlyOptimization, steadyHeapGrowth, earlyScavenges],
-}
+const testedV8Version = '14.6'
 
 /** Returns the flags for a server, without those that were passed to `node`. */
 export function v8FlagsFor({ versions, execArgv, heapLimitBytes }: Runtime): string[] {
   // Other runtimes report a V8 version too.
   if (versions.bun !== undefined || versions.deno !== undefined) return []
-  const version = versions.v8?.split('.', 2).join('.') ?? ''
+  if (!versions.v8?.startsWith(`${testedV8Version}.`)) return []
   const passed = new Set(execArgv.map(nameOf))
-  return (flagsByV8Version[version] ?? [])
+  return [...earlyOptimization, steadyHeapGrowth, earlyScavenges]
     .filter((flag) => !passed.has(nameOf(flag)))
     .filter((flag) => earlyOptimization.includes(flag) || heapLimitBytes >= largeHeapBytes)
 }

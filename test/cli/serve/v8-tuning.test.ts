@@ -3,36 +3,37 @@ import { expect, test } from 'vitest'
 import { type Runtime, scavengeByLoad, v8FlagsFor } from '../../../src/cli/serve/v8-tuning.js'
 import { FakeClock } from '../../support/fake-clock.js'
 
-const node24: Runtime = {
-  versions: { v8: '13.6.233.17-node.49' },
+const node26: Runtime = {
+  versions: { v8: '14.6.202.34-node.59' },
   execArgv: [],
   heapLimitBytes: 4 * 1024 ** 3,
 }
 
-test('the running Node accepts its flags', () => {
-  const flags = v8FlagsFor({ ...node24, versions: process.versions })
+test('the running Node gets flags, and accepts them', () => {
+  const flags = v8FlagsFor({ ...node26, versions: process.versions })
+  expect(flags).toEqual(v8FlagsFor(node26))
   expect(spawnSync(process.execPath, [...flags, '-e', '0']).status).toBe(0)
 })
 
 test.each([
   { v8: '99.1.0' },
   {},
-  { ...node24.versions, bun: '1' },
-  { ...node24.versions, deno: '2' },
+  { ...node26.versions, bun: '1' },
+  { ...node26.versions, deno: '2' },
 ])('an untested runtime gets no flags: %o', (versions) => {
-  expect(v8FlagsFor({ ...node24, versions })).toEqual([])
+  expect(v8FlagsFor({ ...node26, versions })).toEqual([])
 })
 
 test('a small heap keeps its default growth', () => {
-  expect(v8FlagsFor(node24).join()).toContain('heap-growing')
-  expect(v8FlagsFor({ ...node24, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
+  expect(v8FlagsFor(node26).join()).toContain('heap-growing')
+  expect(v8FlagsFor({ ...node26, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
     'heap-growing',
   )
 })
 
 test('a small heap keeps its default scavenges', () => {
-  expect(v8FlagsFor(node24).join()).toContain('minor-gc')
-  expect(v8FlagsFor({ ...node24, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
+  expect(v8FlagsFor(node26).join()).toContain('minor-gc')
+  expect(v8FlagsFor({ ...node26, heapLimitBytes: 256 * 1024 ** 2 }).join()).not.toContain(
     'minor-gc',
   )
 })
@@ -58,7 +59,7 @@ test('scavenges are late only while the event loop is saturated', async () => {
 })
 
 test('a flag that was passed to node takes precedence', () => {
-  const flags = v8FlagsFor({ ...node24, execArgv: ['--invocation_count_for_turbofan=5'] }).join()
+  const flags = v8FlagsFor({ ...node26, execArgv: ['--invocation_count_for_turbofan=5'] }).join()
   expect(flags).not.toContain('turbofan')
   expect(flags).toContain('maglev')
 })
