@@ -52,10 +52,8 @@ export async function listenForClients(
   const { configuration, store, work, statuses, audit, predecessor } = options
   const logger = options.logger.with({ caller: 'system/client-host.ts' })
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = configuration
-  if (configuration.reusesPorts && !canReusePorts()) {
-    logger.warn(
-      'ignoring --socket-reuse-port: it requires Linux or FreeBSD, and Node.js 22.12 or later',
-    )
+  if (configuration.reusesPorts && !canReusePorts) {
+    logger.warn('ignoring --socket-reuse-port: it requires Linux or FreeBSD')
   }
   const services = servicesOf(options, logger, await openTracing(systemClock))
   const site = siteSettings(configuration)

@@ -19,15 +19,8 @@ export function socketPathProblem(path: string, platform: NodeJS.Platform): stri
   return `socket path exceeds ${maxBytes} bytes`
 }
 
-/** Whether this runtime can set SO_REUSEPORT. Node.js added it in 22.12 and 23.1. */
-export function canReusePorts(
-  platform = process.platform,
-  version = process.versions.node,
-): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  const hasOption = major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12)
-  return hasOption && (platform === 'linux' || platform === 'freebsd')
-}
+/** Whether Node can set SO_REUSEPORT on this platform. */
+export const canReusePorts = process.platform === 'linux' || process.platform === 'freebsd'
 
 /** The host that Go makes of 0.0.0.0: it is bound like `::`, but errors name it as the user did. */
 export const allAddresses = ''
@@ -137,7 +130,7 @@ export class Listeners implements ListenerSource, Suspendable {
     port: number,
     accept: (socket: Socket) => void,
   ): Promise<number> {
-    const reusePort = this.#options.reusesPorts === true && canReusePorts()
+    const reusePort = this.#options.reusesPorts === true && canReusePorts
     const listenOn = async (host: string) =>
       this.#inherit(asked, accept) ??
       this.#listen(asked, { host, port, ...(reusePort && { reusePort }) }, accept)

@@ -126,13 +126,13 @@ test('without IPv6, the wildcard address serves IPv4, with TCP keepalive', async
 test('--socket-reuse-port shares a port where the runtime can', async () => {
   const port = await freePort()
   const other = closeLater(
-    createServer().listen({ host: '127.0.0.1', port, reusePort: canReusePorts() }),
+    createServer().listen({ host: '127.0.0.1', port, reusePort: canReusePorts }),
   )
   await once(other, 'listening')
   const urls = `--listen-client-urls=http://127.0.0.1:${port}`
   await expect(start('a', urls)).rejects.toThrow('already in use')
   const outcome = await start('a', urls, '--socket-reuse-port').then(() => 'started', String)
-  expect(outcome).toContain(canReusePorts() ? 'started' : 'already in use')
+  expect(outcome).toContain(canReusePorts ? 'started' : 'already in use')
 })
 
 test('a unixs listener completes concurrent handshakes', async () => {

@@ -41,7 +41,7 @@ export const listenerSettings = {
   },
   'socket-reuse-port': connections.boolean(
     false,
-    'Set SO_REUSEPORT, so that other processes can listen on the same ports; requires Linux or FreeBSD, and Node.js 22.12 or later',
+    'Set SO_REUSEPORT, so that other processes can listen on the same ports; requires Linux or FreeBSD',
     { field: 'reusesPorts' },
   ),
 } as const
