@@ -30,7 +30,7 @@ const lingerMs = 1000
  * The major versions on which Node is known to have sent no record yet when a client is rejected.
  * On any other, the alert could reuse a nonce, or arrive in the wrong state.
  */
-export const testedNodeVersions: readonly number[] = [20, 22, 24, 26]
+export const testedNodeVersions: readonly number[] = [26]
 
 function isTestedRuntime({ node, bun, deno }: NodeJS.ProcessVersions): boolean {
   // Other runtimes report a Node version too.

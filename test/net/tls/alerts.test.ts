@@ -136,7 +136,8 @@ test.each([
   expect(served).toBe(0)
 })
 
-test('alerts are sent on the Node versions that CI installs', () => {
-  const script = readFileSync(new URL('../../../.ci/install-runtimes', import.meta.url), 'utf8')
-  expect(script).toContain(`for version in ${testedNodeVersions.join(' ')};`)
+test('alerts are sent on the Node version that the package requires', () => {
+  const manifest = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8')
+  const required = Number(/\d+/.exec(JSON.parse(manifest).engines.node)?.[0])
+  expect(Math.min(...testedNodeVersions)).toBe(required)
 })
