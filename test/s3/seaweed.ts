@@ -58,7 +58,6 @@ export async function startSeaweed(): Promise<Seaweed> {
     readyTimeoutMs: 60_000,
   })
   const endpoint = `http://127.0.0.1:${ports[0]}`
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true'
   const client = new S3Client({
     endpoint,
     region: 'us-east-1',
@@ -74,7 +73,6 @@ export async function startSeaweed(): Promise<Seaweed> {
     await client.send(new PutObjectCommand({ Bucket: bucket, Key, Body: Key }))
   }
   client.destroy()
-  delete process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED
   return {
     endpoint,
     async [Symbol.asyncDispose]() {

@@ -19,7 +19,7 @@ export class S3Connection {
     this.server = server
     this.#sdk = sdk
     this.#config = config
-    this.#client = createQuietly(sdk, config)
+    this.#client = createClient(sdk, config)
   }
 
   get client(): S3Client {
@@ -65,7 +65,7 @@ export class S3Connection {
   /** A denied deletion must not cost credentials that can still write, if their source is down. */
   async #replaceClient(): Promise<void> {
     const { requestHandler } = this.#client.config
-    const client = createQuietly(this.#sdk, { ...this.#config, requestHandler })
+    const client = createClient(this.#sdk, { ...this.#config, requestHandler })
     if ((await credentialsOf(client)) !== undefined) this.#client = this.#inBucketRegion(client)
   }
 
@@ -74,7 +74,7 @@ export class S3Connection {
     const region = this.#bucketRegion
     if (region === undefined) return client
     const { requestHandler, credentials } = client.config
-    return createQuietly(this.#sdk, { ...this.#config, region, requestHandler, credentials })
+    return createClient(this.#sdk, { ...this.#config, region, requestHandler, credentials })
   }
 }
 
@@ -89,7 +89,7 @@ const providerOptions = { ignoreCache: true }
 /** Configures a client from the `AWS_*` variables and AWS's configuration files. */
 export async function connectToS3(sdk: S3Sdk, idleTimeoutMs: number): Promise<S3Connection> {
   const { env } = process
-  const defaults = createQuietly(sdk, {}).config
+  const defaults = createClient(sdk, {}).config
   const endpoint = await configuredEndpoint(defaults)
   // The SDK's search ends at EC2's metadata service, which knows nothing about another store.
   const isSelfContained = endpoint !== undefined && env.AWS_ACCESS_KEY_ID && !env.AWS_PROFILE
@@ -138,15 +138,6 @@ async function configuredEndpoint(config: S3Client['config']): Promise<URL | und
   return url
 }
 
-/** The first client would warn that future versions of the SDK drop older versions of Node. */
-function createQuietly(sdk: S3Sdk, config: S3ClientConfig): S3Client {
-  const name = 'AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'
-  const before = process.env[name]
-  process.env[name] = 'true'
-  try {
-    return new sdk.S3Client({ ...config, logger })
-  } finally {
-    if (before === undefined) delete process.env[name]
-    else process.env[name] = before
-  }
+function createClient(sdk: S3Sdk, config: S3ClientConfig): S3Client {
+  return new sdk.S3Client({ ...config, logger })
 }
