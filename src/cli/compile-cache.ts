@@ -7,6 +7,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs'
+import nodeModule from 'node:module'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { metastoreVersion } from '../base/version.js'
 
@@ -23,27 +24,21 @@ const markerPrefix = 'used-by-'
 /** Node's own folders start with its version. */
 const nodeFolder = /^v\d+\.\d+\.\d+-/
 
+/** Other runtimes imitate Node's compile cache API, and have caches of their own. */
+const isNode = process.versions.bun === undefined && process.versions.deno === undefined
+
 /**
- * Caches the compiled code of the modules that load from now on, on Node 22.8 and later. Only for a
- * process that the command owns.
+ * Caches the compiled code of the modules that load from now on. Only for a process that the command
+ * owns.
  */
 export function enableCompileCache(): void {
-  const enable = nodeFunction('enableCompileCache')
-  if (enable === undefined) return
-  const directory = openCacheDirectory(process)
-  if (directory !== undefined) enable(directory)
+  const directory = isNode ? openCacheDirectory(process) : undefined
+  if (directory !== undefined) nodeModule.enableCompileCache(directory)
 }
 
-/** Writes the cache now, on Node 22.10 and later. Node itself writes it only at a normal exit. */
+/** Writes the cache now. Node itself writes it only at a normal exit. */
 export function saveCompileCache(): void {
-  nodeFunction('flushCompileCache')?.()
-}
-
-function nodeFunction(name: string): ((directory?: string) => void) | undefined {
-  // Other runtimes imitate this API, and have caches of their own.
-  if (process.versions.bun !== undefined || process.versions.deno !== undefined) return undefined
-  const found = Reflect.get(process.getBuiltinModule('node:module'), name)
-  return typeof found === 'function' ? found : undefined
+  if (isNode) nodeModule.flushCompileCache()
 }
 
 /**

@@ -21,8 +21,6 @@ export class ClusterWait {
 
   constructor(options: ClusterWaitOptions) {
     this.#options = options
-    // Node 20 can garbage-collect an AbortSignal.timeout inside AbortSignal.any, so that it never
-    // fires.
     const timeout = new AbortController()
     const { clock, timeoutMs } = options
     if (timeoutMs !== undefined) clock.schedule(timeoutMs, () => timeout.abort())

@@ -108,7 +108,6 @@ async function descriptionLocks(): Promise<DescriptionLocks | undefined> {
   }
 }
 
-/** The addon's version is pinned because 1.6.0 crashes Node 20. */
 async function addonLocks(): Promise<DescriptionLocks> {
   const addon = await import('fs-native-extensions')
   return {

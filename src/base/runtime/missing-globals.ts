@@ -1,10 +1,8 @@
 // Adds what metastore and its libraries need and Jest's jsdom environment lacks. Under Node's own
-// globals it changes nothing. Import this module before classic-level and any disposable class.
+// globals it changes nothing. Import this module before classic-level.
 import { TextDecoder, TextEncoder } from 'node:util'
 
 addMissing(globalThis, { TextDecoder, TextEncoder })
-// Node 20 and 22 define this symbol only in the main realm.
-addMissing(Symbol, { asyncDispose: Symbol.for('nodejs.asyncDispose') })
 // Jest 29 has an older AbortSignal. A caller's signals are of that class too.
 addMissing(AbortSignal, { any })
 addMissing(AbortSignal.prototype, { throwIfAborted })

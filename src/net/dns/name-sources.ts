@@ -27,9 +27,8 @@ export const systemNameSources: NameSources = {
   nameServiceSwitch: () => textOf('/etc/nsswitch.conf'),
   settings: async () => resolverSettings(await textOf('/etc/resolv.conf'), hostname(), process.env),
   openDns: (server, timeoutMs) => {
-    // Without `maxTimeout`, which Node 20 lacks, c-ares waits for 5 s at most.
-    const options = { timeout: timeoutMs, maxTimeout: timeoutMs, tries: 1 }
-    const client = new dns.Resolver(options)
+    // Without `maxTimeout`, c-ares waits for 5 s at most.
+    const client = new dns.Resolver({ timeout: timeoutMs, maxTimeout: timeoutMs, tries: 1 })
     // `setServers` drops the zone of a link-local address, so c-ares must read it from the file.
     if (!server.includes('%')) client.setServers([server])
     return client

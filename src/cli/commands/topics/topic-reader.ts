@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import { Semaphore } from '../../../base/async/semaphore.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../../base/errors/errors.js'
@@ -51,7 +50,6 @@ export class TopicReader {
   constructor(options: TopicReaderOptions) {
     this.#options = options
     this.#reads = SharedReads.of(options.store, systemClock)
-    setMaxListeners(0, this.#stop.signal)
   }
 
   /** Prints one partition after another. A lost partition does not hide the others. */
