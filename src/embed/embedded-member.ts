@@ -25,10 +25,7 @@ export class EmbeddedMember {
     processRef: ProcessRef,
   ) {
     this.#environment = environment
-    let onStarted = () => {}
-    const first = new Promise<void>((resolve) => {
-      onStarted = resolve
-    })
+    const first = Promise.withResolvers<void>()
     const onFatal = (error: Error) => {
       const rejoins = mayRejoinAfter(error, configuration)
       this.#endTurn(rejoins ? error : undefined)
@@ -41,14 +38,14 @@ export class EmbeddedMember {
       { ...environment, signal, onFatal },
       async (member) => {
         this.#adopt(member)
-        onStarted()
+        first.resolve()
         const failure = signal.aborted ? undefined : await turn
         turn = this.#nextTurn()
         await processRef.during(this.#closeAndLog(member))
         if (failure !== undefined) throw failure
       },
     )
-    this.started = Promise.race([first, running])
+    this.started = Promise.race([first.promise, running])
     this.stopped = running.catch((error: Error) => {
       if (this.#current !== undefined && !signal.aborted) environment.onFatal(error)
     })

@@ -59,9 +59,7 @@ export class RecordWriter {
   /** Ends only the wait for new records. */
   #idle: CancelSource | undefined
   /** The callers of {@link flush} that wait for the next round. */
-  #flush:
-    | { readonly done: Promise<GroupIds>; readonly finish: (saved: GroupIds) => void }
-    | undefined
+  #flush: PromiseWithResolvers<GroupIds> | undefined
   readonly #calls: TargetCalls
   readonly #warnings: RateLimitedLogger
   readonly #job: Job
@@ -128,13 +126,9 @@ export class RecordWriter {
    */
   async flush(): Promise<GroupIds> {
     if (!this.#options.isWriter()) return new Set()
-    let finish: (saved: GroupIds) => void = () => {}
-    const done = new Promise<GroupIds>((resolve) => {
-      finish = resolve
-    })
-    this.#flush ??= { done, finish }
+    this.#flush ??= Promise.withResolvers()
     this.#wake.abort(new MetastoreError('request-canceled'))
-    return this.#flush.done
+    return this.#flush.promise
   }
 
   /** Call before keys are archived, so that the records do not appear older than them. */
@@ -189,7 +183,7 @@ export class RecordWriter {
       if (!this.#draining.aborted) this.#wake = new CancelSource()
       if (isBehind || flush) {
         const saved = await this.#archive(feed, runs)
-        flush?.finish(saved)
+        flush?.resolve(saved)
       } else if (feed.partitions().length === 0) this.#behindMs = undefined
       this.#failuresInRow = 0
     }

@@ -74,9 +74,7 @@ function topicLine({ topic, count, partitions }: TopicLoss): string {
 
 /** The largest loss first. */
 function byTopic(offsets: readonly LostOffsets[]): TopicLoss[] {
-  const topics = new Map<string, LostOffsets[]>()
-  for (const each of offsets) topics.set(each.topic, [...(topics.get(each.topic) ?? []), each])
-  return [...topics]
+  return [...Map.groupBy(offsets, ({ topic }) => topic)]
     .map(([topic, lost]) => ({
       topic,
       count: lost.reduce((sum, each) => sum + sizeOf(each), 0),

@@ -54,10 +54,7 @@ export class WatchStream implements WatchHost {
   }
 
   watch(listener: WatchListener): WatchControl {
-    let resolve = (): void => {}
-    const created = new Promise<void>((settle) => {
-      resolve = settle
-    })
+    const { promise: created, resolve } = Promise.withResolvers<void>()
     this.#uncreatedCount++
     this.#allCreated = this.#allCreated.then(() => created)
     return new RemoteWatch(this, listener, () => {

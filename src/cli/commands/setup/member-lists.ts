@@ -88,7 +88,7 @@ export function withMemberList(file: Buffer, list: string): Buffer {
   // Unlike decodeText, a Buffer keeps the byte order mark and the line ends.
   const encoding = encodingOf(file) === 'UTF-8' ? 'utf8' : 'utf16le'
   const text = file.toString(encoding)
-  const pattern = old.map((item) => item.replace(/\W/g, '\\$&')).join('[\\s,\\\\]+')
+  const pattern = old.map(RegExp.escape).join('[\\s,\\\\]+')
   for (const { index, 0: found } of text.matchAll(new RegExp(pattern, 'g'))) {
     const edited = text.slice(0, index) + list + text.slice(index + found.length)
     const bytes = Buffer.from(edited, encoding)
