@@ -5,7 +5,7 @@ export interface BlockStats {
   readonly type: number
   /** The preferred transfer size. */
   readonly bsize: number
-  /** The unit of the block counts. Node 20, Node 22 and early releases of Node 24 omit it. */
+  /** The unit of the block counts. Bun and Deno omit it, and Node 26.0 may. */
   readonly frsize?: number | undefined
 }
 

@@ -72,7 +72,7 @@ class FixedResolver implements experimental.Resolver {
 
 /**
  * grpc-js's own TLS credentials hide the socket, send IP addresses as server names, and read
- * certificates in a way that can abort Node 24.
+ * certificates in a way that can abort early releases of Node 26.
  */
 function credentialsOf(grpc: Grpc, { isSecure, prepare }: GrpcChannelOptions): ChannelCredentials {
   class SocketCredentials extends grpc.ChannelCredentials {

@@ -1,7 +1,8 @@
 /**
- * Moves sockets between threads, for which Node 20 to 24 have no API. Two threads cannot share a
- * descriptor, because each would close it. So it travels over a Unix socket, as it would to a child
- * process, and arrives as a duplicate. That takes undocumented handles, which only this file touches.
+ * Moves sockets between threads. Node's `postMessage` transfers only TCP sockets, and only since
+ * 26.6, but clients also connect over Unix sockets. Two threads cannot share a descriptor, because
+ * each would close it. So it travels over a Unix socket, as it would to a child process, and arrives
+ * as a duplicate. That takes undocumented handles, which only this file touches.
  */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'

@@ -42,7 +42,8 @@ export function chainOf(certificate: X509Certificate): X509Certificate[] {
 
 /**
  * Makes `socket.getPeerCertificate()`, which Node and grpc-js call, return only the fields in use.
- * Node 24's own version aborts the process if the subject has an attribute that is not a string.
+ * In early releases of Node 26, the original aborts the process if the subject has an attribute that
+ * is not a string.
  */
 export function guardPeerCertificate(socket: TLSSocket): void {
   let fields: object | undefined

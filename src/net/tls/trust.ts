@@ -14,7 +14,7 @@ interface SharedCredentials {
 
 /**
  * Applies `allowPartialTrustChain` to a server's current context, because `tls.Server` drops that
- * option (Node 20 to 26). A runtime without these internals still requires the root CA.
+ * option (as of Node 26). A runtime without these internals still requires the root CA.
  */
 export function applyTrust(server: Server, options: SecureContextOptions): void {
   if (options.allowPartialTrustChain !== true) return

@@ -9,7 +9,7 @@ import { contentTypes, plainRecords, vector, version } from './records.js'
 /** Who presented a chain, which determines the key usage that it needs. */
 export type Presenter = 'client' | 'server'
 
-/** The undocumented native side of a TLS socket (Node 20 to 26). */
+/** The undocumented native side of a TLS socket (as of Node 26). */
 export interface TlsHandle {
   start(): void
   receive(bytes: Buffer): void
