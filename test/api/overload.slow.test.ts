@@ -154,7 +154,7 @@ test.each([
   async (connections, puts, size, mebibytes) => {
     await using member = await linkedMember(mebibytes * mebibyte)
     const clients = times(connections, () => member.client())
-    // Like keep-alive streams, these are older than the puts. Node 24's client sends older streams first.
+    // Like keep-alive streams, these are older than the puts. Node's client sends older streams first.
     const watches = clients
       .slice(-50)
       .map(({ open }) => open(WatchService.watch, watchOf(data)).resume())
@@ -164,8 +164,7 @@ test.each([
     await member.links.pass(500)
     for (const watch of watches) watch.write(watchOf(data))
     const created = Promise.all(watches.map((watch) => receive(watch, 1)))
-    // Node 20's client first sends a frame of each put, which can fill the connection window.
-    expect(await member.links.roundTrips(created)).toBeLessThanOrEqual(3)
+    expect(await member.links.roundTrips(created)).toBeLessThanOrEqual(2)
     const results = await member.links.complete(Promise.all(calls))
     expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['0']))
     await member.links.pass(2500)

@@ -47,7 +47,7 @@ export function sendJson(
 
 /**
  * Cancels the request as soon as `read` has an outcome, because some streams never end. Other requests
- * must run to their end: a session of Node 24 fails after about 1,000 quick cancellations.
+ * must run to their end: Node's HTTP/2 sessions limit the rate of cancellations.
  */
 function exchange(
   session: ClientHttp2Session,

@@ -292,7 +292,7 @@ describe('rejects in one line and leaves unchanged', () => {
   })
 })
 
-/** Root bypasses file permissions, and some builds of Node 20 disable `process.seteuid`. */
+/** Drops the capability with which root bypasses file permissions. */
 function runUnprivileged(...nodeArgs: string[]) {
   const restricted = ['setpriv', '--bounding-set=-dac_override', '--inh-caps=-all']
   const [command, ...args] = [...(process.geteuid?.() === 0 ? restricted : []), process.execPath]

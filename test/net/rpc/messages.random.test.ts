@@ -211,7 +211,7 @@ describe.each(hostKinds)('malformed requests to the %s host', (kind) => {
   })
 
   test('10,000 unread messages are not consumed and can be read later', async () => {
-    // grpc-js reads one stream buffer ahead. From Node 22 on, the default one holds all these messages.
+    // grpc-js reads one stream buffer ahead, and the default one holds all these messages.
     const bufferBytes = getDefaultHighWaterMark(false)
     setDefaultHighWaterMark(false, 16 * 1024)
     onTestFinished(() => setDefaultHighWaterMark(false, bufferBytes))

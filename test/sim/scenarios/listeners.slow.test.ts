@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { SimulatedCluster } from '../simulated-cluster.js'
 import { simulatedChartFlags } from './chart-flags.js'
 
-test("concurrent readers of the archive stay within Node 20's ten listeners per signal", async () => {
+test("concurrent readers of the archive stay within Bun's ten listeners per signal", async () => {
   let most = 0
   const { addEventListener } = EventTarget.prototype
   using _count = vi.spyOn(EventTarget.prototype, 'addEventListener').mockImplementation(function (

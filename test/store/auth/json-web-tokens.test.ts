@@ -1,10 +1,4 @@
-import {
-  createPrivateKey,
-  createPublicKey,
-  createSecretKey,
-  generateKeyPairSync,
-  type KeyObject,
-} from 'node:crypto'
+import { createSecretKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { type JWTPayload, jwtVerify, SignJWT, UnsecuredJWT } from 'jose'
 import { describe, expect, test, vi } from 'vitest'
 import { JsonWebTokens } from '../../../src/store/auth/json-web-tokens.js'
@@ -19,17 +13,8 @@ interface KeyPair {
   readonly privateKey: KeyObject
 }
 
-/**
- * jose exports keys as JWK. On Node 20, that deadlocks if the job that generated the key is garbage
- * collected meanwhile, so this returns copies.
- */
-function newKeyPair(type, options = {}): KeyPair {
-  const privateKey = createPrivateKey(pemOf(generateKeyPairSync(type, options).privateKey))
-  return { privateKey, publicKey: createPublicKey(privateKey) }
-}
-
-const rsa = newKeyPair('rsa', { modulusLength: 2048 })
-const ed25519 = newKeyPair('ed25519')
+const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
+const ed25519 = generateKeyPairSync('ed25519')
 const keyPairs: Readonly<Record<string, KeyPair>> = {
   RS256: rsa,
   RS384: rsa,
@@ -37,9 +22,9 @@ const keyPairs: Readonly<Record<string, KeyPair>> = {
   PS256: rsa,
   PS384: rsa,
   PS512: rsa,
-  ES256: newKeyPair('ec', { namedCurve: 'P-256' }),
-  ES384: newKeyPair('ec', { namedCurve: 'P-384' }),
-  ES512: newKeyPair('ec', { namedCurve: 'P-521' }),
+  ES256: generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+  ES384: generateKeyPairSync('ec', { namedCurve: 'P-384' }),
+  ES512: generateKeyPairSync('ec', { namedCurve: 'P-521' }),
   EdDSA: ed25519,
 }
 const ttlMs = 60_000
@@ -101,7 +86,7 @@ describe('tokens', () => {
 
   const { publicKey, privateKey } = rsa
   const now = Math.floor(Date.now() / 1000)
-  const ofOthers = newKeyPair('rsa', { modulusLength: 2048 }).privateKey
+  const ofOthers = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey
   const publicSecret = createSecretKey(pemOf(publicKey))
 
   test.each<readonly [string, () => string | Promise<string>]>([
