@@ -31,12 +31,23 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'duplicate-key': 'A transaction branch modifies the same key more than once.',
   'future-revision':
     'The requested revision is greater than the current revision, or the time is in the future.',
+  'invalid-rule': 'The prefix, schema or quota of a rule is malformed or exceeds a limit.',
+  'prefix-queue-full':
+    'Too many writes wait for the write rate or the schema check of a prefix. Nothing was changed, so it is safe to retry.',
+  'prefix-quota-exceeded':
+    'The values and history under a prefix would exceed its quota. Other prefixes are not affected.',
   'rollback-conflict':
     'Nothing was changed. Review the new diff, then [roll back](../guides/history.md#rollback) again.',
   'rollback-too-large':
     'Nothing was changed. [Roll back](../guides/history.md#rollback) smaller prefixes one at a time.',
   'scan-too-large':
     'Nothing was changed. A transaction that can write exceeds a [scan limit](limits.md#scans-in-a-write). Use fewer or smaller ranges, or read them in a separate request.',
+  'schema-check-failed':
+    'The settings under a prefix with a schema exceed a limit on their size or on the time of a check.',
+  'schema-conflict':
+    'Other writes to a prefix with a schema came first on every attempt. Nothing was changed, so it is safe to retry.',
+  'schema-violation':
+    'The write would leave a prefix invalid under its stored schema, so nothing was changed.',
   'time-not-recorded':
     'The time precedes the first revision with a [recorded time](../guides/history.md). Use a revision instead.',
   'invalid-auth-management':

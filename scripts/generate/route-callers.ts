@@ -12,6 +12,7 @@ const checkedByHandler: Readonly<Record<string, readonly string[]>> = {
   'Any user; `keys` needs read permission on them': ['Lease.LeaseTimeToLive'],
   'Any user who may read all leased keys': ['Lease.LeaseLeases'],
   'Any user; an unreadable topic counts as ready': ['Topics.Wait'],
+  'Any user; lists only readable prefixes': ['Rules.List'],
   Root: ['Auth', 'KV.Compact'],
   'Root, or that user': ['Auth.UserGet'],
   'Root, or a user with that role': ['Auth.RoleGet'],
@@ -28,6 +29,7 @@ const checkedByHandler: Readonly<Record<string, readonly string[]>> = {
     'Keys.Page',
     'Keys.Changes',
     'Keys.Search',
+    'Rules.GetSchema',
   ],
   'Writers of the keys': ['KV.Put', 'KV.DeleteRange', 'Lock.Unlock', 'History.Rollback'],
   'Users who may read and write the keys': [

@@ -21,8 +21,10 @@ export type {
   CallOptions,
   Credentials,
   MemoryStatus,
+  QuotaStatus,
   StorageStatus,
   Store,
+  StoreRules,
   WatchStatus,
 } from './store.js'
 export { type TermStart, TermStarts } from './term-starts.js'

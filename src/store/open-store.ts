@@ -6,6 +6,7 @@ import type { Clock } from '../base/time/clock.js'
 import type { MemberOffset } from '../base/time/member-offset.js'
 import type { ForceOutcome } from '../consensus/driver/index.js'
 import { nodeDefaults, RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
+import type { SchemaChecker } from '../domain/rules/schema-checker.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { AuthService, type AuthServiceParts } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
@@ -94,6 +95,8 @@ export interface OpenStoreOptions {
   readonly progressIntervalMs: number
   /** Password hasher, owned by the store. Defaults to bcrypt with etcd's default cost. */
   readonly passwords?: Passwords | undefined
+  /** Owned by the store. Without it, whatever needs a schema check fails with `schema-check-failed`. */
+  readonly schemaChecker?: SchemaChecker | undefined
   /** Whether this member verifies client certificates. It only affects warnings. */
   readonly certificatesLogIn?: boolean | undefined
   /** Idle timeout of a simple token. */

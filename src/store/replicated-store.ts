@@ -85,6 +85,7 @@ import {
 } from './mvcc/index.js'
 import type { ByteShare } from './mvcc/reads/byte-budget.js'
 import type { OperationCounts } from './operation-counts.js'
+import { RuleService } from './rules/rule-service.js'
 import type { ServingGate } from './serving/serving-gate.js'
 import type {
   CallerOptions,
@@ -93,6 +94,7 @@ import type {
   MemoryStatus,
   StorageStatus,
   Store,
+  StoreRules,
   WatchStatus,
 } from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
@@ -128,6 +130,7 @@ export class ReplicatedStore implements Store {
   readonly health: HealthProbes
   readonly history: HistoryService
   readonly imports: Imports
+  readonly rules: StoreRules
   /** Operation counters since startup. */
   readonly operations: OperationCounts
   /** The member's memory for requests in flight, which its host and topics share. */
@@ -147,6 +150,7 @@ export class ReplicatedStore implements Store {
     this.health = new HealthProbes(parts)
     this.history = new HistoryService(parts)
     this.imports = new Imports(parts)
+    this.rules = new RuleService()
     this.operations = parts.operations
     this.budget = parts.budget
     this.#rangeStreams = new RangeStreams(parts)

@@ -18,6 +18,8 @@ import type {
   AuthUserListResponse,
   ChangeAuth,
   ChangeAuthResponse,
+  ChangeRuleRequest,
+  ChangeRuleResponse,
   ChangesRequest,
   ChangesResponse,
   CheckUserNameResponse,
@@ -31,6 +33,8 @@ import type {
   DowngradeResponse,
   GetPrefixSizesRequest,
   GetPrefixSizesResponse,
+  GetSchemaRequest,
+  GetSchemaResponse,
   HashKVRequest,
   HashKVResponse,
   HashResponse,
@@ -51,6 +55,8 @@ import type {
   LeaseTimeToLiveResponse,
   ListHistoryRequest,
   ListHistoryResponse,
+  ListRulesRequest,
+  ListRulesResponse,
   MemberAddRequest,
   MemberAddResponse,
   MemberPromoteRequest,
@@ -454,6 +460,7 @@ export interface Store {
   readonly history: StoreHistory
   /** @internal */
   readonly imports: StoreImports
+  readonly rules: StoreRules
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(sink: WatchSink, options: CallerOptions): WatchStream
   watchStatus(): WatchStatus
@@ -511,4 +518,31 @@ export interface RevisionReader {
    * @throws MetastoreError `compacted`, or the error of the signal
    */
   read(request: RangeRequest, claimant: Claimant): Promise<Buffer>
+}
+
+/** The schemas and quotas of prefixes. */
+export interface StoreRules {
+  /** Linearizable. Omits the prefixes that the caller may not read entirely. */
+  list(request: Partial<ListRulesRequest>, options: CallerOptions): Promise<ListRulesResponse>
+  /** @throws MetastoreError `permission-denied`, `rule-not-found` */
+  schema(request: Partial<GetSchemaRequest>, options: CallerOptions): Promise<GetSchemaResponse>
+  /**
+   * Needs the root role.
+   * @throws MetastoreError `invalid-rule`, `rule-not-found`, `schema-violation`,
+   * `schema-check-failed`, `schema-conflict`, `not-capable`, and the errors of other writes
+   */
+  change(request: Partial<ChangeRuleRequest>, options: CallerOptions): Promise<ChangeRuleResponse>
+  /** This member's view, for metrics and `status`. Never waits, and checks no permissions. */
+  quotas(): readonly QuotaStatus[]
+}
+
+export interface QuotaStatus {
+  readonly prefix: Buffer
+  /** 0 means unlimited, as does `writesPerSecond`. */
+  readonly bytes: number
+  readonly writesPerSecond: number
+  /** The latest count. Undefined before the first one, and without a limit on bytes. */
+  readonly usedBytes: number | undefined
+  /** The writes that wait for `writesPerSecond` on this member. */
+  readonly waitingWrites: number
 }

@@ -221,6 +221,11 @@ const table: MethodTable = {
     Import: write('by-keys', ['metastore/keys/import']),
     ImportLimits: read('users', ['metastore/keys/import-limits']),
   },
+  'metastore.v1.Rules': {
+    List: read('by-keys', ['metastore/rules/list']),
+    GetSchema: read('by-keys', ['metastore/rules/schema']),
+    Change: write('root', ['metastore/rules/change']),
+  },
   'metastore.v1.Topics': {
     RegisterBroker: write('root', ['metastore/brokers/register'], { cost: 'waits' }),
     UnregisterBroker: write('root', ['metastore/brokers/unregister'], { cost: 'waits' }),

@@ -17,6 +17,7 @@ import { lockRoutes } from './services/lock.js'
 import { maintenanceRoutes, type Versions } from './services/maintenance.js'
 import type { MemberListOptions } from './services/member-list.js'
 import { reflectionRoutes } from './services/reflection.js'
+import { rulesRoutes } from './services/rules.js'
 import { topicsRoutes } from './services/topics.js'
 import { watchRoutes } from './services/watch.js'
 
@@ -66,6 +67,7 @@ function memberRoutes(options: MemberServicesOptions): Route[] {
     ...kvRoutes(store),
     ...keysRoutes(store),
     ...historyRoutes(store),
+    ...rulesRoutes(store),
     ...watchRoutes(store),
     ...leaseRoutes(store),
     ...maintenanceRoutes(store, versions),

@@ -51,6 +51,7 @@ import {
   userPrefix,
 } from './rows/rows.js'
 import type { TableSizes } from './rows/table-census.js'
+import { RuleTable } from './rules/rule-table.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import {
   type CapturedRows,
@@ -106,6 +107,7 @@ const defaultRowCacheBytes = 64 * 1024 * 1024
 export class KeyValueState implements KeyHistory, SweepTarget {
   readonly leases = new LeaseTable()
   readonly alarms = new AlarmTable()
+  readonly rules = new RuleTable()
   readonly auth = new AuthTable(() => this.#index.attached)
   readonly #engine: Engine
   readonly #rowCacheBytes: number

@@ -49,7 +49,7 @@ interface CommandTraits<Request> {
   readonly changedLeases?: (request: Request) => readonly bigint[]
   /** A lease's time runs once it is applied, so its response must not wait for a long entry. */
   readonly startsLease?: boolean
-  /** It can change leases, users or roles without a revision, so a backup must not wait for one. */
+  /** It can change leases, users, roles or rules without a revision, so a backup must not wait for one. */
   readonly changesLeasesOrAuth?: boolean
   /** It changes member records, so their listeners are notified. */
   readonly changesMembers?: boolean

@@ -5,8 +5,14 @@ import {
   permissionsForTxn,
 } from '../auth/required-permissions.js'
 import { keysOf } from '../key-set.js'
-import { firstVersion, namedGrantsVersion, rolloutRecordsVersion } from '../release.js'
+import {
+  firstVersion,
+  namedGrantsVersion,
+  rolloutRecordsVersion,
+  rulesVersion,
+} from '../release.js'
 import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
+import { applyChangeRule } from '../rules/change-rule.js'
 import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
 import {
   deletesReservedKeys,
@@ -205,6 +211,18 @@ export const commandTable: CommandTable = {
     revision: undefined,
     commitsAtOnce: true,
     apply: applyRaiseRevision,
+  },
+  changeRule: {
+    since: rulesVersion,
+    permissions: root,
+    changesData: false,
+    // A quota must be settable while the store is full. The rules have limits of their own.
+    cost: free,
+    revision: undefined,
+    isDated: true,
+    changesLeasesOrAuth: true,
+    commitsAtOnce: true,
+    applyInSteps: applyChangeRule,
   },
   rollbackWithoutRollouts: rollbackSpec({ since: rolloutRecordsVersion, rule: currentSkipRule }),
   rollback: rollbackSpec(legacyRollbacks.rollback),

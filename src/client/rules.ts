@@ -1,0 +1,56 @@
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
+import { RulesService } from '../wire/generated/services.js'
+import type {
+  ChangeRuleRequest,
+  ListRulesRequest,
+  PrefixSchema,
+  RuleSummary,
+} from '../wire/index.js'
+import type { Rpc, RpcOptions } from './transport/rpc.js'
+
+type Server = Pick<Rpc, 'call'>
+type Options = Pick<RpcOptions, 'signal' | 'reason'>
+
+/** The rules of the prefixes that the caller may read. etcd and earlier releases have none. */
+export async function listRules(
+  rpc: Server,
+  request: Partial<ListRulesRequest> = {},
+  { signal }: Options = {},
+): Promise<readonly RuleSummary[]> {
+  try {
+    return (await rpc.call(RulesService.list, request, { signal, repeatable: true })).rules
+  } catch (error) {
+    if (hasCode(error, 'unimplemented')) return []
+    throw error
+  }
+}
+
+/** @throws MetastoreError `rule-not-found`, `permission-denied`, `unimplemented` */
+export async function getSchema(
+  rpc: Server,
+  prefix: Buffer,
+  { signal }: Options = {},
+): Promise<PrefixSchema> {
+  const read = rpc.call(RulesService.getSchema, { prefix }, { signal, repeatable: true })
+  const { schema } = await read.catch(explainUnimplemented)
+  if (schema === undefined) throw new MetastoreError('rule-not-found')
+  return schema
+}
+
+/**
+ * @throws MetastoreError `invalid-rule`, `rule-not-found`, `schema-violation`,
+ * `schema-check-failed`, `not-capable`, `permission-denied`, `unimplemented`
+ */
+export async function changeRule(
+  rpc: Server,
+  request: Partial<ChangeRuleRequest>,
+  { signal, reason }: Options = {},
+): Promise<void> {
+  await rpc.call(RulesService.change, request, { signal, reason }).catch(explainUnimplemented)
+}
+
+function explainUnimplemented(error: unknown): never {
+  if (!hasCode(error, 'unimplemented')) throw error
+  const message = 'this server has no schemas or prefix quotas: they need metastore 0.11.0 or later'
+  throw new MetastoreError(error.code, message, { cause: error })
+}

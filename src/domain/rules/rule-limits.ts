@@ -1,0 +1,22 @@
+const mebibyte = 1024 * 1024
+
+/** These decide the outcome of a log entry, so changing them needs a new required version. */
+export const ruleLimits = {
+  /** Prefixes that have a rule. */
+  prefixes: 1000,
+  prefixBytes: 1024,
+  /** The names and contents of one schema's files. */
+  schemaBytes: 256 * 1024,
+  schemaFiles: 100,
+  allSchemasBytes: 4 * mebibyte,
+  /** The settings under a prefix that has a schema. */
+  settings: 20_000,
+  /** Their keys and values. */
+  settingsBytes: 8 * mebibyte,
+} as const
+
+/** The time that compiling a schema and checking one prefix may take. */
+export const schemaCheckMs = 2000
+
+/** `status` warns once a prefix uses this fraction of its quota. */
+export const quotaWarningFraction = 0.9

@@ -1,0 +1,48 @@
+import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { ByteString } from '../../base/encoding/byte-string.js'
+
+/** A JSON Schema with the files that it refers to, as `PrefixSchema` in `rules.proto`. */
+export interface SchemaBundle {
+  readonly files: readonly { readonly name: string; readonly json: string }[]
+}
+
+/** A key that is neither leased nor bookkeeping. */
+export interface StoredSetting {
+  /** The whole key, including the prefix. */
+  readonly key: ByteString
+  readonly value: ByteString
+}
+
+export interface SchemaCheck {
+  readonly prefix: ByteString
+  readonly schema: SchemaBundle
+  /** Identifies the schema's content, so that it is compiled only once. */
+  readonly schemaDigest: string
+  /** In any order, each key once. */
+  readonly settings: readonly StoredSetting[]
+}
+
+export interface Violation {
+  /** The one key that `message` names, which may be absent. Undefined if it names a folder or several keys. */
+  readonly key: ByteString | undefined
+  /** Names the key and the rule, but no value: `"shop/discount" must be <= 50`. */
+  readonly message: string
+}
+
+export interface SchemaVerdict {
+  /** The first 20. Empty if the settings match. */
+  readonly violations: readonly Violation[]
+  /** Including those that are not listed. */
+  readonly count: number
+}
+
+/** Validates settings. It never runs in apply, so its verdicts may differ between releases. */
+export interface SchemaChecker {
+  /**
+   * @throws MetastoreError `invalid-rule` if the schema does not compile, `schema-check-failed` if
+   * the check exceeds its time or memory, `server-stopped`, and the reason of `signal`
+   */
+  check(request: SchemaCheck, signal?: CancelSignal): Promise<SchemaVerdict>
+  /** Rejects pending checks. Idempotent. */
+  close(): Promise<void>
+}

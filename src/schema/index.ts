@@ -1,0 +1,2 @@
+export { bundleSchemaFile } from './bundle.js'
+export { inlineChecker } from './inline-checker.js'
