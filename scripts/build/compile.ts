@@ -7,7 +7,7 @@ import {
   type OutputOptions,
   type Plugin,
 } from 'rolldown'
-import { commandEntry, ioThreadEntry, libraryEntries, output, root } from './entries.js'
+import { commandEntry, libraryEntries, output, root, workerEntries } from './entries.js'
 
 /**
  * These patch the environment before libraries and Node's network modules load. Each stays a
@@ -45,7 +45,7 @@ export async function compile(): Promise<void> {
  */
 async function compileForNode(): Promise<void> {
   const { output: files } = await build({
-    ...inputOptions([commandEntry, ioThreadEntry, ...libraryEntries, ...preludes]),
+    ...inputOptions([commandEntry, ...workerEntries, ...libraryEntries, ...preludes]),
     plugins: [assignNamespaceExports],
     output: {
       ...compactText,

@@ -10,5 +10,5 @@ export const libraryEntries: readonly string[] = ['index', 'client', 'jest', 'vi
 /** The source file of the `metastore` command, relative to `src`. */
 export const commandEntry = 'main'
 
-/** The source file that each I/O thread runs, relative to `src`. */
-export const ioThreadEntry = 'io-thread'
+/** The source files that worker threads run, relative to `src`. */
+export const workerEntries: readonly string[] = ['io-thread', 'schema-worker']

@@ -1,14 +1,35 @@
-import { MetastoreError } from '../base/errors/errors.js'
+import type { ValidateFunction } from 'ajv'
+import { parseJson } from '../base/encoding/parse-json.js'
+import { messageOf } from '../base/errors/errors.js'
 import type { SchemaBundle } from '../domain/rules/schema-checker.js'
+import { compileSchema } from './compile.js'
+
+/** Not `file:`, so that no reference can name a real file. Below the top, so that `..` leaves it. */
+const folder = new URL('bundle:/schema/')
 
 /**
- * Reads a JSON or YAML schema and the local files that it refers to, and checks that it compiles.
- * @throws an error that names the file
+ * Compiles from memory: a `$ref` reaches only the files of the bundle.
+ * @param name Stands for the schema in messages. Default: the name of its root file.
+ * @throws an error that starts with that name
  */
-export function bundleSchemaFile(
-  _path: string,
-  _warn: (message: string) => void,
-): Promise<SchemaBundle> {
-  // SKELETON(145, C)
-  return Promise.reject(new MetastoreError('unimplemented'))
+export async function compileBundle(
+  { files }: SchemaBundle,
+  name: string = files[0]?.name ?? '',
+): Promise<ValidateFunction> {
+  const rootPath = (files[0]?.name ?? '').split('/').map(encodeURIComponent).join('/')
+  const read = async ({ pathname }: URL): Promise<unknown> => {
+    const path = decodeURIComponent(pathname)
+    const file = files.find((each) => folder.pathname + each.name === path)
+    if (file === undefined) {
+      throw new Error('the file is not part of the schema; refer to files by relative paths')
+    }
+    const document = parseJson(file.json)
+    if (document === undefined) throw new Error('the file is not valid JSON')
+    return document
+  }
+  try {
+    return await compileSchema({ name, root: new URL(`./${rootPath}`, folder), read, warn() {} })
+  } catch (error) {
+    throw new Error(messageOf(error).replaceAll(folder.href, ''), { cause: error })
+  }
 }

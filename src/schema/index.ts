@@ -1,2 +1,5 @@
-export { bundleSchemaFile } from './bundle.js'
+// Importing this file loads Ajv. A server's main thread imports only `worker-checker.ts`.
+
+export { compileBundle } from './bundle.js'
 export { inlineChecker } from './inline-checker.js'
+export { bundleSchemaFile, compileSchemaFile } from './schema-file.js'

@@ -1,8 +1,10 @@
+import { packagePath } from '../base/disk/package-files.js'
 import { SystemRandom } from '../base/random.js'
 import { systemClock } from '../base/time/clock.js'
 import { nextTurn, setImmediate } from '../base/time/timers.js'
 import { extras } from '../extras/index.js'
 import type { FullEnvironment } from '../member/extras.js'
+import { WorkerChecker } from '../schema/worker-checker.js'
 import { systemDisk } from './disk.js'
 import { heapBytes } from './heap.js'
 import { memoryBytes } from './memory-limit.js'
@@ -19,6 +21,7 @@ export const system: Pick<
   | 'memoryBytes'
   | 'extras'
   | 'openAuditOutput'
+  | 'openSchemaChecker'
 > = {
   clock: {
     ...systemClock,
@@ -32,6 +35,7 @@ export const system: Pick<
   heapBytes: heapBytes(),
   memoryBytes,
   extras,
+  openSchemaChecker: () => new WorkerChecker(packagePath('dist', 'schema-worker.js'), systemClock),
   openAuditOutput: async (options) =>
     (await import('./logs/audit-file.js')).AuditFile.open(options),
 }

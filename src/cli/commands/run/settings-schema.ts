@@ -1,9 +1,7 @@
-import { createReadStream } from 'node:fs'
-import { buffer } from 'node:stream/consumers'
 import { configurationError } from '../../../base/errors/errors.js'
+import { schemaProblems } from '../../../schema/schema-check.js'
 import { fromText } from '../../../transfer/index.js'
 import { mergeNested } from '../../../transfer/keys/index.js'
-import { schemaProblems } from '../transfer/schema-check.js'
 import { encodedLayers, type Layer } from './environment.js'
 
 /** Its message can name the fields inside a value, so it is only for the log. */
@@ -15,9 +13,8 @@ export async function readSchemaCheck(
   warn: (message: string) => void,
 ): Promise<(layers: readonly Layer[]) => void> {
   if (path === '') throw configurationError('--schema must not be empty')
-  const { compileSchema } = await import('../transfer/schema-file.js')
-  const read = (file: string, limit: number) => buffer(createReadStream(file, { end: limit }))
-  const validate = await compileSchema(path, { read, warn })
+  const { compileSchemaFile } = await import('../../../schema/index.js')
+  const validate = await compileSchemaFile(path, warn)
   return (layers) => {
     const encoded = encodedLayers(layers)
     const only = encoded.length === 1 ? encoded[0] : undefined

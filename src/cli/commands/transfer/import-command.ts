@@ -6,6 +6,7 @@ import type { RemoteStore } from '../../../client/index.js'
 import { type RangeStore, readPrefix, transferStoreOf } from '../../../client/stored-entries.js'
 import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
 import { advise } from '../../../domain/remedies/advise.js'
+import { type CheckedEntry, schemaProblems } from '../../../schema/schema-check.js'
 import {
   concernsImport,
   defaultTransactionLimits,
@@ -48,7 +49,6 @@ import { stopSignal, withStore } from '../shared/client-flags.js'
 import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
 import { ImportWait } from './import-wait.js'
-import { type CheckedEntry, schemaProblems } from './schema-check.js'
 
 const formats = Object.keys(formatNames).join('|')
 const hints = {
@@ -147,11 +147,8 @@ class ImportRun {
   async readSchema(): Promise<ValidateFunction | undefined> {
     const path = this.#flags.schema
     if (path === undefined) return undefined
-    const { compileSchema } = await import('./schema-file.js')
-    return compileSchema(path, {
-      read: (file, limit) => readBytes(createReadStream(file), limit),
-      warn: (message) => this.#warn(message),
-    })
+    const { compileSchemaFile } = await import('../../../schema/index.js')
+    return compileSchemaFile(path, (message) => this.#warn(message))
   }
 
   /** Returns the exit code. */

@@ -1,19 +1,17 @@
-// Compiles a JSON Schema from local files. Nothing is fetched from the network.
+// Compiles a JSON Schema from the documents of a `SchemaSource`. It reads no file or URL itself.
 
-import { posix, resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { posix } from 'node:path'
 import { Ajv, type AnySchemaObject, type Options, type ValidateFunction } from 'ajv'
 import { Ajv2019 } from 'ajv/dist/2019.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import draft4 from 'ajv-draft-04'
 import formats from 'ajv-formats'
-import { excerpt, quote } from '../../../base/encoding/quoting.js'
-import { messageOf } from '../../../base/errors/errors.js'
-import { isError } from '../../../base/runtime/realm.js'
-import { readDocument } from '../../../transfer/index.js'
+import { excerpt, quote } from '../base/encoding/quoting.js'
+import { messageOf } from '../base/errors/errors.js'
+import { isError } from '../base/runtime/realm.js'
 import { multipleOf } from './multiple-of.js'
 
-const schemaLimits = { bytes: 16 * 1024 ** 2, files: 1000 } as const
+const maxFiles = 1000
 
 const cycleProblem =
   'a $ref leads back to itself without descending into a property or an item; remove the cycle'
@@ -29,15 +27,19 @@ const validators = {
   'draft-04': Ajv4,
 }
 
-export interface SchemaAccess {
-  /** Returns a file's content, and may stop once it exceeds `limit` bytes. */
-  read(path: string, limit: number): Promise<Uint8Array>
+export interface SchemaSource {
+  /** Starts each message. */
+  readonly name: string
+  readonly root: URL
+  /** Returns the parsed document at a location that has the protocol of `root`, and no host. */
+  read(location: URL): Promise<unknown>
   warn(message: string): void
 }
 
-/** @throws an error that names the file */
-export async function compileSchema(path: string, access: SchemaAccess): Promise<ValidateFunction> {
-  const files = new SchemaFiles(access)
+/** @throws an error that names the source, as does the returned function */
+export async function compileSchema(source: SchemaSource): Promise<ValidateFunction> {
+  const { name, root } = source
+  const files = new SchemaFiles(source)
   const warnings = new Set<string>()
   const options: Options = {
     // Editors and generators add keywords of their own, which the specification allows.
@@ -49,37 +51,37 @@ export async function compileSchema(path: string, access: SchemaAccess): Promise
     logger: { log() {}, error() {}, warn: (text) => warnings.add(String(text)) },
   }
   try {
-    const { $schema, ...schema } = await files.read(resolve(path))
+    const { $schema, ...schema } = await files.read(root)
     const ajv = validatorFor($schema, schema, options)
     formats.default(ajv)
     ajv.removeKeyword('multipleOf').addKeyword(multipleOf)
     // Ajv rejects draft 4's "id" in later drafts, where it is merely unknown.
     if (ajv.opts.schemaId !== 'id') ajv.removeKeyword('id')
-    const validate = await ajv.compileAsync(files.root(schema, resolve(path), ajv.opts.schemaId))
+    const validate = await ajv.compileAsync(files.root(schema, ajv.opts.schemaId))
     // Finds a cycle at the top level before any keys are read.
     validate({})
-    for (const warning of warnings) access.warn(`schema ${excerpt(path)}: ${warning}`)
+    for (const warning of warnings) source.warn(`schema ${excerpt(name)}: ${warning}`)
     return new Proxy(validate, {
       apply(_target, _this, [data]) {
         try {
           return validate(data)
         } catch (error) {
-          throw schemaFailure(path, error, data)
+          throw schemaFailure(name, error, data)
         }
       },
     })
   } catch (error) {
-    throw schemaFailure(path, error)
+    throw schemaFailure(name, error)
   }
 }
 
 /** Ajv does not detect cycles, and follows them until the stack overflows. */
-function schemaFailure(path: string, error: unknown, data?: unknown): Error {
+function schemaFailure(name: string, error: unknown, data?: unknown): Error {
   let problem = messageOf(error)
   if (isError(error) && error.name === 'RangeError') {
     problem = exceedsSafeDepth(data) ? 'a value is nested too deeply to validate' : cycleProblem
   }
-  return new Error(`schema ${excerpt(path)}: ${problem}`, { cause: error })
+  return new Error(`schema ${excerpt(name)}: ${problem}`, { cause: error })
 }
 
 function exceedsSafeDepth(data: unknown): boolean {
@@ -116,25 +118,20 @@ function lenientRegExp(pattern: string, flags: string): RegExp {
 
 /** Maps the URIs of schemas to files. */
 class SchemaFiles {
-  readonly #access: SchemaAccess
-  /** The URI of each file, which its `$id` may have moved to a web server. */
-  readonly #locations = new Map<string, URL>()
+  readonly #source: SchemaSource
+  /** Each file's URI, which its `$id` may have moved to a web server, by decoded path. */
+  readonly #known = new Map<string, { readonly location: URL; readonly id: URL }>()
   #idKeyword = '$id'
   #count = 0
 
-  constructor(access: SchemaAccess) {
-    this.#access = access
+  constructor(source: SchemaSource) {
+    this.#source = source
   }
 
-  async read(path: string): Promise<AnySchemaObject> {
-    if (++this.#count > schemaLimits.files) {
-      throw new Error(`the schema exceeds the limit of ${schemaLimits.files} files`)
-    }
-    const bytes = await this.#access.read(path, schemaLimits.bytes)
-    if (bytes.length > schemaLimits.bytes) {
-      throw new Error(`the file exceeds the limit of ${schemaLimits.bytes / 1024 ** 2} MiB`)
-    }
-    const schema = await readDocument(bytes, path)
+  async read(location: URL): Promise<AnySchemaObject> {
+    if (++this.#count > maxFiles)
+      throw new Error(`the schema exceeds the limit of ${maxFiles} files`)
+    const schema = await this.#source.read(location)
     if (typeof schema === 'boolean') return { allOf: [schema] }
     if (typeof schema !== 'object' || schema === null || Array.isArray(schema)) {
       throw new Error('a JSON Schema must be an object')
@@ -143,40 +140,47 @@ class SchemaFiles {
     return { ...schema, $async: false }
   }
 
-  root(schema: AnySchemaObject, path: string, idKeyword: string): AnySchemaObject {
+  root(schema: AnySchemaObject, idKeyword: string): AnySchemaObject {
     this.#idKeyword = idKeyword
-    return this.#identified(schema, path, pathToFileURL(path).href)
+    return this.#identified(schema, this.#source.root, this.#source.root.href)
   }
 
   async referenced(uri: string): Promise<AnySchemaObject> {
-    const path = this.#pathOf(new URL(uri))
+    const location = this.#locationOf(new URL(uri))
     try {
-      if (path === undefined) throw new Error('schemas are never downloaded; refer to a local copy')
-      const { $schema: _, ...schema } = await this.read(path)
-      return this.#identified(schema, path, uri)
+      if (location === undefined) {
+        throw new Error(
+          uri.startsWith('file:///')
+            ? 'refer to the file by a relative path'
+            : 'schemas are never downloaded; refer to a local copy',
+        )
+      }
+      const { $schema: _, ...schema } = await this.read(location)
+      return this.#identified(schema, location, uri)
     } catch (error) {
       throw new Error(`$ref ${excerpt(uri)}: ${messageOf(error)}`, { cause: error })
     }
   }
 
-  #identified(schema: AnySchemaObject, path: string, uri: string): AnySchemaObject {
+  #identified(schema: AnySchemaObject, location: URL, uri: string): AnySchemaObject {
+    const path = decodeURIComponent(location.pathname)
     // A file may be reached under a second URI, and Ajv rejects a repeated $id.
-    if (this.#locations.has(path)) return { ...schema, [this.#idKeyword]: uri }
+    if (this.#known.has(path)) return { ...schema, [this.#idKeyword]: uri }
     const id = new URL(schema[this.#idKeyword] ?? '', uri)
-    this.#locations.set(path, id)
+    this.#known.set(path, { location, id })
     return { ...schema, [this.#idKeyword]: id.href }
   }
 
   /** Assumes that files lie next to each other as their URIs do. */
-  #pathOf(uri: URL): string | undefined {
-    if (uri.protocol === 'file:') return uri.host === '' ? fileURLToPath(uri) : undefined
-    const known = [...this.#locations].filter(
-      ([, { protocol, host }]) => protocol === uri.protocol && host === uri.host,
+  #locationOf(uri: URL): URL | undefined {
+    if (uri.protocol === this.#source.root.protocol) return uri.host === '' ? uri : undefined
+    const known = [...this.#known.values()].filter(
+      ({ id }) => id.protocol === uri.protocol && id.host === uri.host,
     )
-    const same = known.find(([, { pathname }]) => pathname === uri.pathname)
-    if (same !== undefined || known[0] === undefined) return same?.[0]
-    const [path, { pathname }] = known[0]
-    const relative = posix.relative(`/${pathname.replace(/[^/]*$/, '')}`, `/${uri.pathname}`)
-    return fileURLToPath(new URL(`./${relative}`, pathToFileURL(path)))
+    const same = known.find(({ id }) => id.pathname === uri.pathname)
+    if (same !== undefined || known[0] === undefined) return same?.location
+    const { location, id } = known[0]
+    const relative = posix.relative(`/${id.pathname.replace(/[^/]*$/, '')}`, `/${uri.pathname}`)
+    return new URL(`./${relative}`, location)
   }
 }

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { expect, test } from 'vitest'
-import { schemaProblems } from '../../../../src/cli/commands/transfer/schema-check.js'
-import { compileSchema } from '../../../../src/cli/commands/transfer/schema-file.js'
+import { schemaProblems } from '../../src/schema/schema-check.js'
+import { compileSchemaFile } from '../../src/schema/schema-file.js'
 
 async function check(files: Record<string, object | string>, values: Record<string, string>) {
   const read = async (path: string) => {
@@ -9,7 +9,7 @@ async function check(files: Record<string, object | string>, values: Record<stri
     if (content === undefined) throw new Error('no such file')
     return Buffer.from(typeof content === 'string' ? content : JSON.stringify(content))
   }
-  const validate = await compileSchema(Object.keys(files)[0], { read, warn() {} })
+  const validate = await compileSchemaFile(Object.keys(files)[0], () => {}, read)
   const entries = Object.entries(values).map(([key, value], at) => ({
     key: `p/${key}`,
     value,
@@ -103,7 +103,7 @@ test.each([
 
 test('rejects a cycle at the top level before it has any keys', async () => {
   const read = async () => Buffer.from(JSON.stringify({ $schema, $ref: '#' }))
-  await expect(compileSchema('s.json', { read, warn() {} })).rejects.toThrow(cycle)
+  await expect(compileSchemaFile('s.json', () => {}, read)).rejects.toThrow(cycle)
 })
 
 test('a recursive schema that descends into the data is no cycle', async () => {

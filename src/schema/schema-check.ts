@@ -3,32 +3,51 @@
 
 import { isUtf8 } from 'node:buffer'
 import type { ErrorObject, ValidateFunction } from 'ajv'
-import { fromByteString } from '../../../base/encoding/bytes.js'
-import { excerpt, quote } from '../../../base/encoding/quoting.js'
-import { type ByteString, isTransferred } from '../../../transfer/index.js'
+import { fromByteString } from '../base/encoding/bytes.js'
+import { excerpt, quote } from '../base/encoding/quoting.js'
+import type { SchemaVerdict, StoredSetting, Violation } from '../domain/rules/schema-checker.js'
+import { type ByteString, fromText, isTransferred } from '../transfer/index.js'
 import {
   describeProblems,
   isFolderMarker,
   nestKeys,
   parseSetting,
   toObject,
-} from '../../../transfer/keys/index.js'
+} from '../transfer/keys/index.js'
 
-export interface CheckedEntry {
-  readonly key: ByteString
-  readonly value: ByteString
+export interface CheckedEntry extends StoredSetting {
   /** Undefined for a key that is only in the store. */
   readonly line?: number
 }
 
+interface Finding extends Violation {
+  /** The entry that the message names, or the first one in the folder that it names. */
+  readonly entry: CheckedEntry | undefined
+}
+
+interface Findings extends SchemaVerdict {
+  readonly violations: readonly Finding[]
+}
+
 const maxListed = 20
 
-/** Returns one message per problem. Of two entries with the same key, the later one counts. */
+/** Returns one line per problem, which starts with the key's place in the file or the store. */
 export function schemaProblems(
+  validate: ValidateFunction,
+  prefix: ByteString,
+  entries: readonly CheckedEntry[],
+): string[] {
+  const { violations, count } = findViolations(validate, prefix, entries)
+  const lines = violations.map(({ entry, message }) => (entry ? placeOf(entry) : '') + message)
+  return count > lines.length ? [...lines, `and ${count - lines.length} more`] : lines
+}
+
+/** Of two entries with the same key, the later one counts. */
+export function findViolations(
   validate: ValidateFunction,
   importPrefix: ByteString,
   entries: readonly CheckedEntry[],
-): string[] {
+): Findings {
   // An export of `app` holds the folder `app/`.
   const isFolder =
     /[^/]$/.test(importPrefix) && entries.every(({ key }) => key.startsWith(`${importPrefix}/`))
@@ -37,28 +56,38 @@ export function schemaProblems(
   for (const entry of new Map(entries.map((each) => [each.key, each])).values()) {
     const { key, value } = entry
     if (isFolderMarker(key, value) || !isTransferred(key, prefix)) continue
-    if (!isUtf8(fromByteString(key))) return [`${placeOf(entry)}${quote(key)} is not valid UTF-8`]
+    if (!isUtf8(fromByteString(key))) {
+      return only({ key, entry, message: `${quote(key)} is not valid UTF-8` })
+    }
     leaves.set(textOf(key.slice(prefix.length)), entry)
   }
   const { tree, problems } = nestKeys(
     [...leaves].map(([key, { value }]) => [key, settingOf(fromByteString(value))] as const),
   )
-  if (problems.length > 0) return [describeProblems(problems, textOf(prefix))]
-  if (validate(toObject(tree))) return []
+  if (problems.length > 0) {
+    const [first = '', ...others] = problems.flatMap(({ keys }) => keys)
+    const key = others.length === 0 ? leaves.get(first)?.key : undefined
+    return only({ key, entry: undefined, message: describeProblems(problems, textOf(prefix)) })
+  }
+  if (validate(toObject(tree))) return { violations: [], count: 0 }
   // These only say that the errors before them occurred.
   const errors = (validate.errors ?? []).filter(
     ({ keyword }) => keyword !== 'if' && keyword !== 'propertyNames',
   )
   const listed = errors.slice(0, maxListed).map((error) => describe(error, textOf(prefix), leaves))
-  if (errors.length > maxListed) listed.push(`and ${errors.length - maxListed} more`)
-  return [...new Set(listed)]
+  const violations = [...new Map(listed.map((each) => [each.message, each])).values()]
+  return { violations, count: violations.length + errors.length - listed.length }
+}
+
+function only(violation: Finding): Findings {
+  return { violations: [violation], count: 1 }
 }
 
 function describe(
   error: ErrorObject,
   prefix: string,
   leaves: ReadonlyMap<string, CheckedEntry>,
-): string {
+): Finding {
   const { missingProperty, additionalProperty, unevaluatedProperty, allowedValues } = error.params
   const unwanted = additionalProperty ?? unevaluatedProperty
   const child = missingProperty ?? unwanted ?? error.propertyName
@@ -86,12 +115,14 @@ function describe(
     ) {
       rule += ' (an integer beyond 2^53 is read as a string)'
     }
-    return `${placeOf(leaf)}${quote(prefix + key)}${inner} ${rule}`
+    return { key: leaf.key, entry: leaf, message: `${quote(prefix + key)}${inner} ${rule}` }
   }
   const path = names.join('/')
   const below = [...leaves].filter(([key]) => key.startsWith(`${path}/`)).map(([, leaf]) => leaf)
   const first = below.find(({ line }) => line !== undefined) ?? below[0]
-  return `${first ? placeOf(first) : ''}${quote(prefix + path)} ${rule}`
+  // Any other message names a folder, or also the key that requires this one.
+  const key = error.keyword === 'required' ? fromText(prefix + path) : undefined
+  return { key, entry: first, message: `${quote(prefix + path)} ${rule}` }
 }
 
 function placeOf({ line }: CheckedEntry): string {
