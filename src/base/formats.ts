@@ -24,8 +24,8 @@ const storedFormats = {
   identities: { name: 'identities', introducedIn: { 1: '0.4.0' } },
   /** The checksums and sequence rows that the engine adds in LevelDB. */
   levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
-  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, and at 4 until a clock glitch. */
-  rows: { name: 'row', introducedIn: { 2: first, 3: second, 4: '0.3.0', 5: '0.4.0' } },
+  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, and below 6 until a prefix has a rule. */
+  rows: { name: 'row', introducedIn: { 2: first, 3: second, 4: '0.3.0', 5: '0.4.0', 6: '0.11.0' } },
   /** Also covers partition logs and their record files, which are not versioned separately. */
   wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
   /** Earlier releases ignore the file, so it does not raise `min-version`. */
@@ -58,6 +58,8 @@ const storedFormats = {
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
   /** A bucket in a backup. etcd ignores it. */
   backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0', 2: '0.4.0' } },
+  /** A bucket in a backup. etcd and earlier releases ignore it, and its absence means no rules. */
+  backupRules: { name: 'backup rules', introducedIn: { 1: '0.11.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   archiveRun: { name: 'run manifest', introducedIn: { 1: '0.4.0' } },

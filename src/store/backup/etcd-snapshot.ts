@@ -8,6 +8,7 @@ import {
   Alarm,
   AlarmMember,
   KeyValue,
+  type PrefixRule,
   type RevisionInfo,
   Role,
   StoredLease,
@@ -30,6 +31,7 @@ import {
   type RowLimits,
 } from './bolt-writer.js'
 import { readRevisionInfos, revisionInfoBucket } from './revision-info-bucket.js'
+import { rowsOfRules, rulesBucketName, rulesOfRows } from './rules-bucket.js'
 import { decodeSavedKeyValue } from './saved-key-value.js'
 
 /** A member of the cluster that took the snapshot. */
@@ -61,6 +63,7 @@ export interface SnapshotOrigin {
  * - `cluster`: empty
  * - `meta`: applied index and term, compacted revision, the owner of `__metastore/`, and the removed users and machines
  * - `metastoreRevisionInfo`, which etcd ignores: see `revision-info-bucket.ts`
+ * - `metastoreRules`, which etcd ignores too: see `rules-bucket.ts`
  *
  * It declares neither a storage version nor a cluster version, because etcd rejects one above its
  * own. etcd 3.6 and later take such a file for 3.5's format, and upgrade it at startup.
@@ -95,6 +98,7 @@ export async function encodeSnapshot(
     bucket('members_removed', []),
     bucket('meta', metaRows(origin, contents)),
     ...(revisionInfo === undefined ? [] : [revisionInfo]),
+    ...(contents.rules.length === 0 ? [] : [bucket(rulesBucketName, rowsOfRules(contents))]),
   ])
 }
 
@@ -274,6 +278,7 @@ export class EtcdSnapshot implements StateContents {
   readonly appliedTerm: number
   readonly #file: FileHandle
   readonly #bolt: BoltReader
+  #rules: readonly PrefixRule[] = []
 
   private constructor(
     file: FileHandle,
@@ -314,7 +319,7 @@ export class EtcdSnapshot implements StateContents {
     this.appliedTerm = Number(valueNamed(small.meta, 'term')?.readBigUInt64BE() ?? 0)
   }
 
-  /** The caller closes `file`. @throws MetastoreError `data-corrupt` */
+  /** The caller closes `file`. @throws MetastoreError `data-corrupt`, `program-too-old` */
   static async open(file: FileHandle): Promise<EtcdSnapshot> {
     const size = await file.size()
     const hasChecksum = size % sectorBytes === checksumBytes
@@ -325,10 +330,20 @@ export class EtcdSnapshot implements StateContents {
     const small: Record<string, BoltRow[]> = {}
     for (const name of smallBuckets) small[name] = await allRows(bolt, name)
     const lastChange = await bolt.lastRow('key')
-    return readable(
+    const snapshot = readable(
       'metadata buckets',
       () => new EtcdSnapshot(file, bolt, hasChecksum, small as SmallBuckets, lastChange),
     )
+    if (snapshot.savedBy === 'metastore' && bolt.bucketNames.includes(rulesBucketName)) {
+      const revision = Math.max(snapshot.revision, snapshot.compactedRevision)
+      snapshot.#rules = rulesOfRows(await allRows(bolt, rulesBucketName), revision)
+    }
+    return snapshot
+  }
+
+  /** Empty in a snapshot that etcd has saved. */
+  get rules(): readonly PrefixRule[] {
+    return this.#rules
   }
 
   /**
@@ -444,6 +459,7 @@ export function raiseRevision(
   return {
     alarms: contents.alarms,
     auth: contents.auth,
+    rules: contents.rules,
     prefixOwner: contents.prefixOwner,
     compactedRevision,
     leases: () => contents.leases(),

@@ -6,6 +6,7 @@ import { withRangesOf } from './revision-info/info-table.js'
 import { readRows } from './rows/row-reader.js'
 import * as rows from './rows/rows.js'
 import { TableCensus, type TableSizes } from './rows/table-census.js'
+import { hasHadRules } from './rules/rule-rows.js'
 import { decodeRows, RowEncoder } from './snapshot.js'
 import type { Pause } from './steps.js'
 
@@ -36,7 +37,9 @@ export async function encodeApplyState(
   pause: Pause,
 ): Promise<Buffer> {
   const census = new TableCensus(sizes)
-  const parts: Buffer[] = [Buffer.from([currentFormat('rows')])]
+  // Releases without rules can read the result, unless the store has had any.
+  const { withRules, withGlitches } = rows.rowFormats
+  const parts: Buffer[] = [Buffer.of(hasHadRules(view) ? withRules : withGlitches)]
   const encoder = new RowEncoder()
   const endChunk = () => parts.push(deflateChunk(encoder.take()))
   for (const key of singleRows) {

@@ -1,4 +1,10 @@
-import { type Alarm, KeyValue, type PublishMember, type RevisionInfo } from '../../wire/index.js'
+import {
+  type Alarm,
+  KeyValue,
+  type PrefixRule,
+  type PublishMember,
+  type RevisionInfo,
+} from '../../wire/index.js'
 import { BatchMeter } from '../engine/batch-meter.js'
 import { bulkLoad } from '../engine/bulk-load.js'
 import type { Engine, EngineView, Row, RowChanges, RowRange } from '../engine/engine.js'
@@ -10,6 +16,7 @@ import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally, liveRows, storedChange } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
+import { rulesVersion } from './release.js'
 import { readAllInfo } from './revision-info/captured-info.js'
 import { RestoredInfo } from './revision-info/restored-info.js'
 import type { UncertainTimes } from './revision-info/uncertain-times.js'
@@ -29,12 +36,16 @@ import {
   metaRow,
   removedMachinesRow,
   removedUsersRow,
+  requiredVersionRow,
   revisionGapsRow,
+  rowFormats,
   rowsWithPrefix,
   subOf,
   tombstoneOf,
 } from './rows/rows.js'
 import { TableCensus, type TableSizes } from './rows/table-census.js'
+import type { Rule } from './rules/rule.js'
+import { savedRule, stageRule } from './rules/rule-rows.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import { type Usage, usageAt } from './space.js'
 import type { Pause } from './steps.js'
@@ -61,6 +72,8 @@ export interface StateContents {
   readonly compactedRevision: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
+  /** In key order. */
+  readonly rules: readonly PrefixRule[]
   /** Who owns the keys under `__metastore/`. Undefined if the backup does not record it. */
   readonly prefixOwner?: PrefixOwner | undefined
   /** The ancestry row, which no backup contains, if the restored cluster keeps it. */
@@ -105,6 +118,7 @@ interface Tables {
   readonly leaseCount: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthTable
+  readonly rules: readonly Rule[]
   readonly isReserved: boolean
   readonly infoSizes: TableSizes
   readonly uncertain: UncertainTimes
@@ -117,10 +131,11 @@ interface Tables {
 export function captureContents(
   reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { leaseCount, alarms, auth, isReserved, infoSizes, uncertain }: Tables,
+  { leaseCount, alarms, auth, rules, isReserved, infoSizes, uncertain }: Tables,
   pause: Pause,
 ): CapturedContents {
   const { index } = reader
+  const savedRules = rules.map((rule) => savedRule(reader, rule))
   const view = reader.hold()
   const allChanges = new ChangeCensus(reader, revision, compactedRevision)
   // Omit a compacted deletion only if the preceding put is gone too, or the key would be
@@ -135,6 +150,7 @@ export function captureContents(
     leaseCount,
     alarms,
     auth: withRemovedNames(auth.contents, view),
+    rules: savedRules,
     prefixOwner: isReserved ? 'topics' : 'users',
     async *leases() {
       const census = new TableCensus({ [leasePrefix]: leaseCount })
@@ -284,7 +300,13 @@ async function* restoredRows(
   // etcd may have removed the last change, if that was a deletion.
   revision = Math.max(revision, compactedRevision)
   await infos.finish(stage, revision)
+  for (const rule of contents.rules) {
+    // No approval could hold for a prefix that has changed in the future.
+    stageRule(stage, { ...rule, changedRevision: Math.min(rule.changedRevision, revision) })
+  }
+  const hasRules = contents.rules.length > 0
+  if (hasRules) stage.set(requiredVersionRow, Buffer.from(rulesVersion))
   const meta = { appliedIndex: index, appliedTerm: term, revision, compactedRevision }
-  stage.set(metaRow, encodeMeta(meta, infos.rowFormat))
+  stage.set(metaRow, encodeMeta(meta, hasRules ? rowFormats.withRules : infos.rowFormat))
   yield takeBatch()
 }

@@ -11,6 +11,8 @@ import { historyVersion, type Release, requireVersion } from './release.js'
 import type { InfoTable } from './revision-info/info-table.js'
 import type { RevisionGaps } from './rows/revision-gaps.js'
 import { requiredVersionRow } from './rows/rows.js'
+import { applyUnderRules, bindsApply } from './rules/admit-write.js'
+import type { RuleTable } from './rules/rule-table.js'
 import { runSteps, type Steps } from './steps.js'
 import type { AppliedMeta } from './stored-state.js'
 import type { AlarmTable } from './tables/alarm-table.js'
@@ -21,6 +23,7 @@ interface EntryApplierParts {
   readonly writeParts: WriteParts
   readonly alarms: AlarmTable
   readonly auth: AuthTable
+  readonly rules: RuleTable
   readonly infos: InfoTable
   readonly reservation: PrefixReservation
   readonly release: Release
@@ -89,6 +92,13 @@ export class EntryApplier {
     try {
       this.#parts.auth.admit(command)
       this.#parts.reservation.admit(command)
+      const table = this.#parts.rules
+      const rules = table.touchedBy(command)
+      // CORRUPT rejects the write below, before it reads anything.
+      if (rules.length > 0 && rules.some(bindsApply) && !context.alarms.forbidChanges) {
+        const steps = applyUnderRules(context, { table, command, rules }, run(context, command))
+        return runSteps(this.#applyInSteps(term, context, command, steps))
+      }
       const rejection = rejectionOf(context, command)
       if (rejection !== undefined) throw rejection
       const { apply, applyInSteps } = specOf(command)
@@ -132,12 +142,12 @@ export class EntryApplier {
 
   #newContext(index: number, isAwaited: boolean): CommandContext {
     const readable = this.#staged
-    const { alarms, auth, writeParts } = this.#parts
+    const { alarms, auth, rules, writeParts } = this.#parts
     const { stage, leases } = writeParts
     const write = new WriteTransaction(writeParts, readable.revision, isAwaited)
     const { quota } = readable
     const requiredVersion = this.#requiredVersion
-    return { stage, leases, alarms, auth, index, write, readable, quota, requiredVersion }
+    return { stage, leases, alarms, auth, rules, index, write, readable, quota, requiredVersion }
   }
 
   #applied(
@@ -155,6 +165,7 @@ export class EntryApplier {
       invariant(kind !== undefined, 'a command created a revision that its row does not declare')
       this.#parts.infos.add(revision, write.eventCount, kind, command.stamp)
     }
+    if (compactedRevision !== undefined) this.#parts.rules.compacted()
     const previousRevision = readable.compactedRevision
     this.#staged = {
       appliedIndex: index,
@@ -181,4 +192,14 @@ export class EntryApplier {
     this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
     return new Outcome(error, this.#staged.revision, undefined)
   }
+}
+
+/** Checks the alarms and runs the handler. Most writes do the same inline, without a generator. */
+function* run(context: CommandContext, command: Command): Steps<CommandResult> {
+  const rejection = rejectionOf(context, command)
+  if (rejection !== undefined) throw rejection
+  const { apply, applyInSteps } = specOf(command)
+  const request = requestOf(command)
+  if (apply !== undefined) return apply(context, request, command)
+  return yield* applyInSteps(context, request, command)
 }

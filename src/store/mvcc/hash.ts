@@ -15,6 +15,8 @@ import {
   mainOf,
   rolePrefix,
   rowsWithPrefix,
+  rulePrefix,
+  settingsRevisionPrefix,
   subOf,
   userPrefix,
 } from './rows/rows.js'
@@ -88,7 +90,7 @@ export async function hashOfCompaction(
 
 /**
  * Hashes all replicated state: {@link hashAt} at the current revision, extended with the current
- * and compacted revisions, leases (ID, TTL and checkpoint), alarms, roles and users.
+ * and compacted revisions, leases (ID, TTL and checkpoint), alarms, roles, users and rules.
  */
 export async function hashOfAll(
   reader: CommittedReader,
@@ -102,7 +104,8 @@ export async function hashOfAll(
   const revisions = Buffer.from(`meta ${revision} ${compactedRevision} lease`, 'latin1')
   let hash = crc32c(revisions, pairs.hash)
   const census = new TableCensus({ ...tableSizes, [authRow]: view.get(authRow) ? 1 : 0 })
-  for (const prefix of [leasePrefix, alarmPrefix, authRow, rolePrefix, userPrefix]) {
+  const access = [authRow, rolePrefix, userPrefix]
+  for (const prefix of [leasePrefix, alarmPrefix, ...access, rulePrefix, settingsRevisionPrefix]) {
     await eachRow(view, rowsWithPrefix(prefix), pause, ({ key, value }) => {
       census.add(key)
       hash = crc32c(value, crc32c(Buffer.from(key, 'latin1'), hash))

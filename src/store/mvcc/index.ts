@@ -52,8 +52,14 @@ export type { RevisionGaps } from './rows/revision-gaps.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export { ruleRequestError } from './rules/change-rule.js'
 export { countQuotaBytes } from './rules/quota-bytes.js'
-export type { Attempt, Rule, RuleTable } from './rules/rule-table.js'
-export { digestOfSchema, digestOfSettings, readSettings } from './rules/settings.js'
+export { quotePrefix, type Rule, schemaBytesOf } from './rules/rule.js'
+export type { Attempt, RuleTable } from './rules/rule-table.js'
+export {
+  digestOfSchema,
+  digestOfSettings,
+  readSettings,
+  requireCheckable,
+} from './rules/settings.js'
 export { planWrite, type WritePlan } from './rules/write-plan.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'

@@ -80,6 +80,21 @@ export class KeySet {
     return this.has(start) || (next !== undefined && isBefore(next.start, end))
   }
 
+  /** The keys that are in both sets, in order. */
+  *intersect(other: KeySet): Generator<KeyRange, void> {
+    for (const { start, end } of this.#ranges) {
+      for (let at = Math.max(other.#countUpTo(start) - 1, 0); ; at++) {
+        const range = other.#ranges[at]
+        if (range === undefined || !isBefore(range.start, end)) break
+        const shared = {
+          start: isBefore(start, range.start) ? range.start : start,
+          end: reaches(range, end) ? end : range.end,
+        }
+        if (isBefore(shared.start, shared.end)) yield shared
+      }
+    }
+  }
+
   /** The number of ranges that begin at or before `start`. */
   #countUpTo(start: ByteString): number {
     let low = 0

@@ -48,9 +48,12 @@ import {
   metaRow,
   quotaRow,
   rolePrefix,
+  rowFormats,
   userPrefix,
 } from './rows/rows.js'
 import type { TableSizes } from './rows/table-census.js'
+import type { Rule } from './rules/rule.js'
+import { ruleTableSizes } from './rules/rule-rows.js'
 import { RuleTable } from './rules/rule-table.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import {
@@ -127,8 +130,12 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   #reservation!: PrefixReservation
   #applier!: EntryApplier
   #committed!: AppliedMeta & { readonly gaps: RevisionGaps }
-  /** Leases and alarms at the last commit, for backups. {@link leases} and {@link alarms} include uncommitted changes. */
-  #committedTables!: { readonly leaseCount: number; readonly alarms: readonly Alarm[] }
+  /** Leases, alarms and rules at the last commit, for backups. Their tables include uncommitted changes. */
+  #committedTables!: {
+    readonly leaseCount: number
+    readonly alarms: readonly Alarm[]
+    readonly rules: readonly Rule[]
+  }
 
   private constructor(engine: Engine, stored: StoredState, options: KeyValueStateOptions) {
     this.#engine = engine
@@ -175,6 +182,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     leases,
     alarms,
     auth,
+    rules,
     info,
     gaps,
   }: ReceivedState): void {
@@ -203,6 +211,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
       writeParts,
       alarms: this.alarms,
       auth: this.auth,
+      rules: this.rules,
       infos: this.#infos,
       reservation: this.#reservation,
       release: this.#release,
@@ -211,7 +220,8 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     this.#applier = new EntryApplier(parts, applied, requiredVersion, gaps)
     this.#onRequiredVersion?.(requiredVersion)
     this.#committed = { ...applied, gaps }
-    this.#committedTables = { leaseCount: leases.length, alarms }
+    this.rules.replace(rules)
+    this.#committedTables = { leaseCount: leases.length, alarms, rules: this.rules.all }
     this.alarms.replace(alarms)
     this.leases.replace(leases)
     this.auth.replace(auth)
@@ -287,7 +297,8 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     const { staged, gaps } = this.#applier
     if (staged.appliedIndex === this.#committed.appliedIndex) return
     this.#infos.commit(this.#stage)
-    this.#stage.set(metaRow, encodeMeta(staged, this.#infos.rowFormat))
+    const format = this.rules.hasHadRules ? rowFormats.withRules : this.#infos.rowFormat
+    this.#stage.set(metaRow, encodeMeta(staged, format))
     const { quota } = staged
     if (quota !== this.#committed.quota) {
       if (quota.bytes > 0) this.#stage.set(quotaRow, SetQuota.encode(quota))
@@ -296,7 +307,11 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     this.#stage.commit(staged.appliedIndex)
     this.#committed = { ...staged, gaps }
     this.#reservation.committed()
-    this.#committedTables = { leaseCount: this.leases.size, alarms: this.alarms.all }
+    this.#committedTables = {
+      leaseCount: this.leases.size,
+      alarms: this.alarms.all,
+      rules: this.rules.all,
+    }
   }
 
   /**
@@ -481,13 +496,14 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   }
 
   get #tableSizes(): TableSizes {
-    const { leaseCount, alarms } = this.#committedTables
+    const { leaseCount, alarms, rules } = this.#committedTables
     const { users, roles } = this.auth.contents
     return {
       [leasePrefix]: leaseCount,
       [alarmPrefix]: alarms.length,
       [userPrefix]: users.length,
       [rolePrefix]: roles.length,
+      ...ruleTableSizes(rules),
     }
   }
 

@@ -20,6 +20,7 @@ import {
   requiredVersionRow,
   subOf,
 } from './rows/rows.js'
+import { readStoredRules, type StoredRules } from './rules/rule-rows.js'
 import { decodeLease, type Lease } from './tables/lease-table.js'
 
 /** The applied index, the revisions and the quota after an entry. Readers see them once the entry is committed. */
@@ -35,6 +36,7 @@ export interface StoredState {
   readonly leases: readonly Lease[]
   readonly alarms: readonly Alarm[]
   readonly auth: AuthContents
+  readonly rules: StoredRules
   readonly info: StoredInfo
   readonly gaps: RevisionGaps
 }
@@ -59,6 +61,7 @@ export async function readStoredState(
       leases: await readTable(view, leasePrefix, leaseOf),
       alarms: await readTable(view, alarmPrefix, ({ value }) => Alarm.decode(value)),
       auth: await readAuth(view),
+      rules: await readStoredRules(view),
       info: readStoredInfo(view, meta.revision),
       gaps: RevisionGaps.read(view),
     }

@@ -113,7 +113,7 @@ const kinds: [string, () => Promise<void>, string][] = [
     needsNewer('member.json', 'member record format 2', 1),
   ],
   ['required version', () => putRow('r', Buffer.from('9.1.0')), needsNine],
-  ['rows', () => putRow('m', Buffer.of(6)), needsNewer('level', 'row format 6', 5)],
+  ['rows', () => putRow('m', Buffer.of(7)), needsNewer('level', 'row format 7', 6)],
   [
     'engine',
     () => putRow('\u0100format', Buffer.from('metastore level engine 2')),

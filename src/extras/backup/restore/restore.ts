@@ -344,10 +344,11 @@ function describeLeftOut(source: RestoreSource, compactedRevision: number): stri
 }
 
 function followedBy(contents: StateContents, updates: readonly Change[]): StateContents {
-  const { alarms, auth, prefixOwner, compactedRevision } = contents
+  const { alarms, auth, rules, prefixOwner, compactedRevision } = contents
   return {
     alarms,
     auth,
+    rules,
     prefixOwner,
     compactedRevision,
     leases: () => contents.leases(),
@@ -385,6 +386,10 @@ class ReadContents implements StateContents {
 
   get auth() {
     return this.#contents.auth
+  }
+
+  get rules() {
+    return this.#contents.rules
   }
 
   get prefixOwner() {

@@ -1,10 +1,11 @@
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { etcdApiVersion, metastoreVersion } from '../../../base/version.js'
-import type { Command } from '../../../wire/index.js'
+import type { Command, RollbackRequest } from '../../../wire/index.js'
 import type { LeasePermission, RequiredPermission } from '../auth/required-permissions.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import { Rejection } from '../rejection.js'
 import { firstVersion, type Release } from '../release.js'
+import type { SkipRule } from '../writes/rollback-plan.js'
 import type { CommandContext, CommandKind, CommandSpec } from './command-spec.js'
 import { commandTable } from './command-table.js'
 import { rejectionOfGrowth } from './quota.js'
@@ -70,6 +71,14 @@ export function permissionsForCommand(
   const { permissions } = specOf(command)
   invariant(permissions !== 'internal', 'no required permissions are defined for this command')
   return permissions(requestOf(command))
+}
+
+/** Returns undefined unless the command is one of the rollbacks. */
+export function rollbackOf(
+  command: Command,
+): { readonly request: RollbackRequest; readonly skipRule: SkipRule } | undefined {
+  const { skipRule } = specOf(command)
+  return skipRule && { request: requestOf(command) as RollbackRequest, skipRule }
 }
 
 /** Upper bound on the quota usage that a command adds. */

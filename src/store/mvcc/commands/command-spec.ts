@@ -1,11 +1,21 @@
-import type { Access, ChangeAuth, Command, ResponseHeader, SetQuota } from '../../../wire/index.js'
+import type { ByteString } from '../../../base/encoding/bytes.js'
+import type {
+  Access,
+  ChangeAuth,
+  Command,
+  PrefixRule,
+  ResponseHeader,
+  SetQuota,
+} from '../../../wire/index.js'
 import type { LeasePermission, RequiredPermission } from '../auth/required-permissions.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { Readable } from '../reads/range.js'
 import type { RevisionGaps } from '../rows/revision-gaps.js'
+import type { Rule } from '../rules/rule.js'
 import type { Steps } from '../steps.js'
 import type { AlarmTable } from '../tables/alarm-table.js'
 import type { LeaseTable } from '../tables/lease-table.js'
+import type { SkipRule } from '../writes/rollback-plan.js'
 import type { Stage } from '../writes/stage.js'
 import type { WriteTransaction } from '../writes/write-transaction.js'
 
@@ -61,6 +71,8 @@ interface CommandTraits<Request> {
   readonly isHousekeeping?: boolean
   /** The proposer denies it if it has a reversed range that etcd denies the user. */
   readonly checksReversedRanges?: boolean
+  /** Set only for a rollback: the keys that it skips. */
+  readonly skipRule?: SkipRule
 }
 
 interface RevisionTraits<Request> {
@@ -83,6 +95,11 @@ export interface CommandContext {
     change(stage: Stage, request: ChangeAuth): void
     overwrite(stage: Stage, access: Access): string[]
     grantToken(user: string, token: string): void
+  }
+  readonly rules: {
+    readonly all: readonly Rule[]
+    get(prefix: ByteString): Rule | undefined
+    set(stage: Stage, rule: PrefixRule): void
   }
   /** The log entry that contains the command. */
   readonly index: number

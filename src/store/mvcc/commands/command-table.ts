@@ -244,6 +244,7 @@ function rollbackSpec({
     // The handler checks the cost of its plan, and the plan skips topic metadata.
     cost: free,
     revision: { kind: () => RevisionKind.ROLLBACK, changesReservedKeys: () => false },
+    skipRule: rule,
     applyInSteps: (context, request) => applyRollback(context, request, rule),
   }
 }

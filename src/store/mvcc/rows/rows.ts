@@ -16,6 +16,8 @@ import { KeyValue } from '../../../wire/index.js'
  * Row keys of the key-value state:
  *
  *     a<kind8><member8>  an active alarm
+ *     b<prefix>          the schema and quota of a prefix: a PrefixRule without its revision
+ *     c<prefix>          for a prefix with a schema, `PrefixRule.changed_revision` (8 bytes)
  *     d                  the downgrade target version
  *     e                  whether auth is enabled, and the auth revision
  *     g<lease8>          a lease: its TTL, checkpointed remaining TTL and grant index
@@ -39,6 +41,8 @@ import { KeyValue } from '../../../wire/index.js'
  *     y                  the names and peer URLs of removed members; see `tables/removed-machines.ts`
  */
 export const alarmPrefix = 'a'
+export const rulePrefix = 'b'
+export const settingsRevisionPrefix = 'c'
 const changePrefix = 'h'
 export const leasePrefix = 'g'
 export const memberPrefix = 'n'
@@ -174,7 +178,7 @@ export function isTombstoneRow(value: Buffer): boolean {
 }
 
 /** The format says what the rows may contain, so it rises only with the first such row. */
-export const rowFormats = { withoutInfo: 3, withInfo: 4, withGlitches: 5 } as const
+export const rowFormats = { withoutInfo: 3, withInfo: 4, withGlitches: 5, withRules: 6 } as const
 const newestFormat = currentFormat('rows')
 
 /** The state's position, committed atomically with the rows it describes. */

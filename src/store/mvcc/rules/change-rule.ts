@@ -1,20 +1,121 @@
+import { isUtf8 } from 'node:buffer'
+import { toByteString } from '../../../base/encoding/bytes.js'
 import type { MetastoreError } from '../../../base/errors/errors.js'
-import type { ChangeRule, ChangeRuleRequest } from '../../../wire/index.js'
+import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
+import { ruleLimits } from '../../../domain/rules/rule-limits.js'
+import {
+  type ChangeRule,
+  ChangeRuleRequest,
+  ChangeRuleResponse,
+  type PrefixQuota,
+  PrefixRule,
+  type PrefixSchema,
+  ResponseHeader,
+} from '../../../wire/index.js'
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
+import { quotePrefix, type Rule, schemaBytesOf } from './rule.js'
+import { savedRule } from './rule-rows.js'
+import { digestOfSettings, readSettings } from './settings.js'
 
-/** Returns `invalid-rule` for a request that is malformed, whatever is stored. */
-export function ruleRequestError(_request: ChangeRuleRequest): MetastoreError | undefined {
-  // SKELETON(145, A)
+/**
+ * Returns `invalid-rule` for a request that is malformed, whatever is stored. Apply runs it too, so
+ * changing it needs a new required version.
+ */
+export function ruleRequestError(request: ChangeRuleRequest): MetastoreError | undefined {
+  const { prefix, setSchema, removeSchema, setQuota, removeQuota } = request
+  if ([setSchema, removeSchema, setQuota, removeQuota].filter(Boolean).length !== 1) {
+    return invalidRule('the request must set or remove either a schema or a quota')
+  }
+  const problem =
+    prefixProblem(prefix) ??
+    (setSchema && schemaProblem(prefix, setSchema)) ??
+    (setQuota && quotaProblem(setQuota))
+  return problem === undefined ? undefined : invalidRule(problem)
+}
+
+function prefixProblem(prefix: Buffer): string | undefined {
+  if (prefix.length === 0) return 'the prefix must not be empty'
+  if (prefix.length > ruleLimits.prefixBytes) {
+    return `the prefix is longer than ${ruleLimits.prefixBytes} bytes`
+  }
+  const text = toByteString(prefix)
+  if (text.startsWith(reservedPrefix) || reservedPrefix.startsWith(text)) {
+    return `the prefix must not overlap "${reservedPrefix}", which is reserved`
+  }
   return undefined
 }
 
+function schemaProblem(prefix: Buffer, schema: PrefixSchema): string | undefined {
+  if (!isUtf8(prefix)) return 'the prefix of a schema must be valid UTF-8'
+  if (!toByteString(prefix).endsWith('/')) return 'the prefix of a schema must end with "/"'
+  const { files } = schema
+  if (files.length === 0) return 'the schema has no files'
+  if (files.length > ruleLimits.schemaFiles) {
+    return `the schema has more than ${ruleLimits.schemaFiles} files`
+  }
+  if (schemaBytesOf(schema) > ruleLimits.schemaBytes) {
+    return `the schema is larger than ${ruleLimits.schemaBytes / 1024} KiB`
+  }
+  const names = new Set(files.map(({ name }) => name))
+  if (names.has('') || names.size < files.length) {
+    return 'each file of the schema must have a unique name'
+  }
+  return undefined
+}
+
+function quotaProblem({ bytes, writesPerSecond }: PrefixQuota): string | undefined {
+  if (![bytes, writesPerSecond].every((limit) => Number.isSafeInteger(limit) && limit >= 0)) {
+    return `the limits of a quota must be whole numbers from 0 to ${Number.MAX_SAFE_INTEGER}`
+  }
+  if (bytes + writesPerSecond === 0) return 'a quota must limit bytes, writes per second or both'
+  return undefined
+}
+
+function invalidRule(problem: string): Rejection {
+  return new Rejection('invalid-rule', `invalid rule: ${problem}`)
+}
+
 /** @throws Rejection `invalid-rule`, `rule-not-found`, `schema-conflict`, `schema-check-failed` */
-export function applyChangeRule(
-  _context: CommandContext,
-  _change: ChangeRule,
+export function* applyChangeRule(
+  { rules, stage, write, readable }: CommandContext,
+  { request = ChangeRuleRequest.create(), settingsDigest }: ChangeRule,
 ): Steps<CommandResult> {
-  // SKELETON(145, A)
-  throw new Rejection('unimplemented')
+  const error = ruleRequestError(request)
+  if (error !== undefined) throw error
+  const { setSchema, removeSchema, setQuota, removeQuota } = request
+  const prefix = toByteString(request.prefix)
+  const before = rules.get(prefix)
+  if ((removeSchema && !before?.schema) || (removeQuota && !before?.quota)) {
+    const message = `${quotePrefix(prefix)} has no ${removeSchema ? 'schema' : 'quota'}`
+    throw new Rejection('rule-not-found', message)
+  }
+  const rule = before ? savedRule(stage, before) : PrefixRule.create({ prefix: request.prefix })
+  if (setQuota || removeQuota) rule.quota = setQuota
+  else rule.schema = setSchema
+  requireRoom(
+    rules.all.filter((other) => other !== before),
+    rule,
+  )
+  if (setSchema !== undefined) {
+    const settings = yield* readSettings(write, readable, prefix)
+    if (!digestOfSettings(settings).equals(settingsDigest)) throw new Rejection('schema-conflict')
+    rule.changedRevision = readable.revision
+  }
+  rules.set(stage, rule)
+  const header = ResponseHeader.create({ revision: readable.revision })
+  return { response: ChangeRuleResponse.create({ header }) }
+}
+
+function requireRoom(others: readonly Rule[], rule: PrefixRule): void {
+  const { prefixes, allSchemasBytes } = ruleLimits
+  if (others.length >= prefixes) {
+    throw invalidRule(`${prefixes} prefixes already have rules, which is the limit; remove one`)
+  }
+  const bytes = [...others, rule].reduce((sum, { schema }) => sum + schemaBytesOf(schema), 0)
+  if (bytes > allSchemasBytes) {
+    const limit = `${allSchemasBytes / 1024 / 1024} MiB`
+    throw invalidRule(`all schemas together would be larger than ${limit}; remove or shorten one`)
+  }
 }

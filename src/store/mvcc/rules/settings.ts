@@ -1,32 +1,74 @@
-import type { ByteString } from '../../../base/encoding/bytes.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { type ByteString, prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import { ruleLimits } from '../../../domain/rules/rule-limits.js'
 import type { StoredSetting } from '../../../domain/rules/schema-checker.js'
 import type { PrefixSchema } from '../../../wire/index.js'
-import type { KeyReader } from '../reads/key-reader.js'
+import { isOfClient } from '../reads/differences.js'
+import { bytesPerTurn, type KeyReader, otherWork, readKeys, spanOf } from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
+import { Scratch } from '../reads/scratch.js'
+import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
+import { FieldHash } from './field-hash.js'
+import { quotePrefix } from './rule.js'
 
 /**
  * Reads the settings under a prefix at `readable.revision`, in key order.
  * @throws Rejection `schema-check-failed` if they exceed `ruleLimits`
  */
-export function readSettings(
-  _reader: KeyReader,
-  _readable: Readable,
-  _prefix: ByteString,
+export function* readSettings(
+  reader: KeyReader,
+  { revision }: Readable,
+  prefix: ByteString,
 ): Steps<StoredSetting[]> {
-  // SKELETON(145, A)
-  throw new MetastoreError('unimplemented')
+  const scratch = new Scratch(reader)
+  const take = { revision, limit: reader.keysPerTurn, maxBytes: bytesPerTurn, share: scratch }
+  const { key, rangeEnd } = prefixRange(prefix)
+  const settings: StoredSetting[] = []
+  let bytes = 0
+  for (let unread = spanOf(key, rangeEnd); ;) {
+    const { keyValues, rest } = yield* readKeys(reader, unread, take)
+    scratch.shrinkTo(0)
+    const bytesBefore = bytes
+    for (const keyValue of keyValues.keyValues) {
+      if (isOfClient(keyValue)) continue
+      const setting = { key: toByteString(keyValue.key), value: toByteString(keyValue.value) }
+      settings.push(setting)
+      bytes += setting.key.length + setting.value.length
+      requireCheckable(prefix, settings.length, bytes)
+    }
+    reader.share?.take(bytes - bytesBefore)
+    if (rest === undefined) return settings
+    unread = rest
+    yield* otherWork(reader)
+  }
+}
+
+/**
+ * Checks the number of settings under a prefix, and the size of their keys and values.
+ * @throws Rejection `schema-check-failed` if they exceed `ruleLimits`
+ */
+export function requireCheckable(prefix: ByteString, count: number, bytes: number): void {
+  const { settings, settingsBytes } = ruleLimits
+  if (count <= settings && bytes <= settingsBytes) return
+  const limit = count > settings ? settings : `${settingsBytes / 1024 / 1024} MiB of`
+  throw new Rejection(
+    'schema-check-failed',
+    `cannot check ${quotePrefix(prefix)} against its schema: it would have more than ${limit} settings; use schemas for smaller prefixes`,
+  )
 }
 
 /** For `ChangeRule.settings_digest`. */
-export function digestOfSettings(_settings: readonly StoredSetting[]): Buffer {
-  // SKELETON(145, A)
-  throw new MetastoreError('unimplemented')
+export function digestOfSettings(settings: readonly StoredSetting[]): Buffer {
+  const hash = new FieldHash()
+  for (const { key, value } of settings) hash.add(key).add(value)
+  return hash.digest()
 }
 
 /** A hexadecimal SHA-256 of the files' names and contents. */
-export function digestOfSchema(_schema: PrefixSchema): string {
-  // SKELETON(145, A)
-  throw new MetastoreError('unimplemented')
+export function digestOfSchema({ files }: PrefixSchema): string {
+  const hash = new FieldHash()
+  for (const { name, json } of files) {
+    hash.add(toByteString(Buffer.from(name))).add(toByteString(Buffer.from(json)))
+  }
+  return hash.digest().toString('hex')
 }

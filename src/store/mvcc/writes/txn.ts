@@ -68,11 +68,30 @@ interface Decision {
  * @throws Rejection for the first invalid operation, before anything is changed
  */
 export function* executeTxn(parts: TxnParts, request: TxnRequest): Steps<TxnResponse> {
-  const { reader, readable, write } = parts
-  const context = { reader, readable, write, scratch: new Scratch(reader), keysInTurn: 0 }
+  const context = contextOf(parts)
   const decision = yield* decide(context, request)
   check(context, decision, new KeySet())
   return yield* run(context, decision, true)
+}
+
+/** The ranges, puts and deletions that {@link executeTxn} would run, in order. Changes nothing. */
+export function* chosenOperations(
+  reader: KeyReader,
+  readable: Readable,
+  request: TxnRequest,
+): Steps<RequestOp[]> {
+  return operationsOf(yield* decide(contextOf({ reader, readable, write: undefined }), request))
+}
+
+function operationsOf({ operations, nested }: Decision): RequestOp[] {
+  return operations.flatMap((operation) => {
+    const decision = nested.get(operation)
+    return decision === undefined ? operation : operationsOf(decision)
+  })
+}
+
+function contextOf({ reader, readable, write }: TxnParts): TxnContext {
+  return { reader, readable, write, scratch: new Scratch(reader), keysInTurn: 0 }
 }
 
 function* decide(context: TxnContext, request: TxnRequest): Steps<Decision> {

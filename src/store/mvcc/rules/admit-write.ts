@@ -1,0 +1,95 @@
+import { scaleBytes } from '../../../base/encoding/byte-units.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import type { Command } from '../../../wire/index.js'
+import type { CommandContext, CommandResult } from '../commands/command-spec.js'
+import { Rejection } from '../rejection.js'
+import type { Steps } from '../steps.js'
+import { requireBoundedScan } from '../writes/scan-limit.js'
+import { countQuotaBytes } from './quota-bytes.js'
+import { byteLimitOf, quotePrefix, type Rule } from './rule.js'
+import { changedRevisionOf, stageChangedRevision } from './rule-rows.js'
+import type { RuleTable } from './rule-table.js'
+import { planWrite, type WritePlan } from './write-plan.js'
+
+interface RuledWrite {
+  readonly table: RuleTable
+  readonly command: Command
+  /** The result of `touchedBy`. */
+  readonly rules: readonly Rule[]
+}
+
+/** Whether apply enforces any part of the rule. Only the proposer limits the write rate. */
+export function bindsApply(rule: Rule): boolean {
+  return rule.schema !== undefined || byteLimitOf(rule) > 0
+}
+
+/**
+ * Checks a write against the rules that it touches, runs it, and records its effect on them.
+ * @throws Rejection `prefix-quota-exceeded`, `schema-conflict`, and those of `planWrite` and `run`
+ */
+export function* applyUnderRules(
+  context: CommandContext,
+  { table, command, rules }: RuledWrite,
+  run: Steps<CommandResult>,
+): Steps<CommandResult> {
+  const { write, readable, stage } = context
+  const { header, txn } = command
+  let plan: WritePlan | undefined
+  let isConflict = false
+  try {
+    if (txn && header?.limitsScan === true) yield* requireBoundedScan(write, readable, txn)
+    plan = yield* planWrite(write, readable, { command, rules })
+    // This precedes the store's own quota, so that a write over its prefix's cannot raise NOSPACE.
+    for (const rule of rules) yield* requireRoom(context, table, rule, plan)
+    requireApproval(context, command, plan)
+    const result = yield* run
+    if (write.eventCount > 0) {
+      for (const { rule } of plan.schemas) stageChangedRevision(stage, rule.prefix, write.revision)
+      for (const [prefix, bytes] of plan.growth) table.grown(prefix, bytes)
+    }
+    return result
+  } catch (error) {
+    isConflict = hasCode(error, 'schema-conflict')
+    throw error
+  } finally {
+    if (header?.approval !== undefined) {
+      const prefixes = plan?.schemas.map(({ rule }) => rule.prefix) ?? []
+      table.attempted({ memberId: header.approval.memberId, prefixes, isConflict })
+    }
+  }
+}
+
+/** A cached upper bound can only accept what an exact count would, so all members agree. */
+function* requireRoom(
+  { write, readable }: CommandContext,
+  table: RuleTable,
+  rule: Rule,
+  { growth }: WritePlan,
+): Steps<void> {
+  const { prefix } = rule
+  const limit = byteLimitOf(rule)
+  const added = growth.get(prefix)
+  if (added === undefined || table.mostBytes(prefix) + added <= limit) return
+  const used = table.knownBytes(prefix) ?? (yield* countQuotaBytes(write, readable, prefix))
+  table.counted(prefix, used)
+  if (used + added <= limit) return
+  throw new Rejection(
+    'prefix-quota-exceeded',
+    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write needs ${size(added)}; delete keys and compact (metastore compact), or raise the quota (metastore quota set)`,
+  )
+}
+
+function size(bytes: number): string {
+  const { value, unit } = scaleBytes(bytes)
+  return `${Number(value.toFixed(2))} ${unit}`
+}
+
+/** The proposer must have validated these edits, under these schemas, on top of these settings. */
+function requireApproval({ stage }: CommandContext, { header }: Command, plan: WritePlan): void {
+  if (plan.schemas.length === 0) return
+  const approval = header?.approval
+  const holds =
+    approval?.digest.equals(plan.digest) &&
+    plan.schemas.every(({ rule }) => changedRevisionOf(stage, rule.prefix) <= approval.revision)
+  if (!holds) throw new Rejection('schema-conflict')
+}
