@@ -8,6 +8,7 @@ import type { ReadBudget } from './kv/read-budget.js'
 import type { Members, MemberVersions } from './membership/members.js'
 import type { Proposer } from './proposer.js'
 import type { Headers, ReplicatedState } from './replicated-state.js'
+import type { RuleGate } from './rules/rule-gate.js'
 
 /** What the services of one store share. */
 export interface StoreContext {
@@ -16,6 +17,7 @@ export interface StoreContext {
   readonly node: RaftNode
   readonly headers: Headers
   readonly proposer: Proposer
+  readonly ruleGate: RuleGate
   readonly members: Members
   readonly versions: MemberVersions
   readonly budget: MemoryBudget

@@ -41,6 +41,7 @@ import { OperationCounts } from './operation-counts.js'
 import { Proposer } from './proposer.js'
 import { Headers, ReplicatedState } from './replicated-state.js'
 import { ReplicatedStore, type ReplicatedStoreParts } from './replicated-store.js'
+import { RuleGate } from './rules/rule-gate.js'
 import { ServingGate } from './serving/serving-gate.js'
 import { Stamps } from './stamps.js'
 import { WatchHub } from './watch/index.js'
@@ -223,6 +224,7 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       isForcedStart,
     })
   } catch (error) {
+    await options.schemaChecker?.close()
     await engine.close()
     throw error
   }
@@ -361,6 +363,8 @@ function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftN
   const time = new ClusterTime({ clock, wallClocks: options.wallClocks, logger, memberId, voters })
   const stamps = new Stamps({ time, versions, state, logger })
   const reads = new ReadBudget(budget.responses, nextTurn)
+  const checker = options.schemaChecker
+  const ruleGate = new RuleGate({ state, node, reads, budget, clock, memberId, checker })
   return {
     engine,
     state,
@@ -372,10 +376,12 @@ function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftN
       versions,
       stamps,
       reads,
+      ruleGate,
       state,
       maxRequestBytes,
       admitsGrowth,
     }),
+    ruleGate,
     members: new Members({ engine, configuration, staticMembers }),
     versions,
     budget,

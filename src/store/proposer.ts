@@ -2,6 +2,7 @@ import { abortable, writeCanceledError } from '../base/async/cancel-signal.js'
 import type { Caller } from '../base/caller.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { requireReason } from '../base/reason.js'
+import type { RequestTiming } from '../base/time/request-timing.js'
 import {
   type Envelope,
   type MemberChange,
@@ -19,6 +20,7 @@ import { withQuotaBypass } from './proposal-rules/quota-bypass.js'
 import { isTooLarge } from './proposal-rules/request-size.js'
 import { checkScan, type ScanCheckParts } from './proposal-rules/scan-limit.js'
 import type { Proposed } from './replicated-state.js'
+import type { GatedWrite, RuleGate } from './rules/rule-gate.js'
 import type { Stamps } from './stamps.js'
 import type { CallerOptions } from './store.js'
 
@@ -37,9 +39,40 @@ type WriteOptions = ProposeOptions &
 export interface ProposerParts extends ProposalCheckParts {
   readonly node: RaftNode
   readonly reads: ScanCheckParts['reads']
+  readonly ruleGate: Pick<RuleGate, 'appliesTo' | 'pass' | 'approve'>
   readonly stamps: Stamps
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
+}
+
+type Approve = (command: Command, options: WriteOptions) => Promise<unknown>
+
+class ProposedWrite implements Proposed {
+  readonly command: Command
+  readonly #options: WriteOptions
+  readonly #approve: Approve
+
+  constructor(command: Command, options: WriteOptions, approve: Approve) {
+    this.command = command
+    this.#options = options
+    this.#approve = approve
+  }
+
+  get timing(): RequestTiming | undefined {
+    return this.#options.timing
+  }
+
+  /**
+   * A write can turn out to need an approval: this member had yet to apply the schema, or a
+   * transaction took another branch. The gate itself retries whatever it has validated.
+   */
+  retryAfter({ code }: MetastoreError): Promise<unknown> | undefined {
+    const { header, changeRule } = this.command
+    const wasValidated = header?.approval !== undefined || changeRule !== undefined
+    if (code !== 'schema-conflict' || wasValidated) return undefined
+    // The caller is still applying entries.
+    return Promise.resolve().then(() => this.#approve(this.command, this.#options))
+  }
 }
 
 /** Revalidates the caller's token, and keeps what is recorded about the request. */
@@ -50,7 +83,8 @@ export function refreshed(caller: Caller): Caller {
 
 /**
  * Proposes commands to the Raft log and returns their responses once they are applied. What may be
- * proposed, and with which header, is decided in `proposal-rules/`.
+ * proposed, and with which header, is decided in `proposal-rules/`, and for a prefix with a rule in
+ * `rules/`.
  */
 export class Proposer {
   readonly #parts: ProposerParts
@@ -77,8 +111,8 @@ export class Proposer {
    * Resolves with the command's response once it is durable and applied. Waits its turn while
    * too many writes are in flight or the engine has too many unflushed rows.
    * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `no-space`,
-   * `scan-too-large`, the
-   * errors of {@link RaftNode.propose}, and the errors of the command itself
+   * `scan-too-large`, the errors of {@link RuleGate.pass} and {@link RaftNode.propose}, and the errors
+   * of the command itself
    */
   propose<Response extends CommandResponse>(
     init: Partial<Command>,
@@ -154,9 +188,35 @@ export class Proposer {
     // Faster than probing `init` for every command kind, most of which are absent.
     const command: Command = Object.assign(Command.create(), init)
     command.header = header
+    if (this.#parts.ruleGate.appliesTo(command)) return this.#passGate(command, options)
     const scanChecked = checkScan(this.#parts, command, options)
     if (scanChecked === undefined) return this.#complete(command, options)
     return scanChecked.then(() => this.#complete(command, options))
+  }
+
+  #passGate<Response extends CommandResponse>(
+    command: Command,
+    options: WriteOptions,
+  ): Promise<Response> {
+    const write = this.#gated<Response>(command, options)
+    const rejection = this.#sizeErrorOf(command, write.sizeBytes, options)
+    return rejection === undefined ? this.#parts.ruleGate.pass(write) : Promise.reject(rejection)
+  }
+
+  readonly #approve: Approve = (command, options) =>
+    this.#parts.ruleGate.approve(this.#gated(command, options))
+
+  #gated<Response extends CommandResponse>(
+    command: Command,
+    options: WriteOptions,
+  ): GatedWrite<Response> {
+    const sizeBytes = Command.encode(command).length
+    return { command, sizeBytes, options, submit: (ready) => this.#complete(ready, options) }
+  }
+
+  #sizeErrorOf(command: Command, bytes: number, options: WriteOptions): MetastoreError | undefined {
+    if (options.isSizeChecked || !isTooLarge(bytes, command, this.#parts.maxRequestBytes)) return
+    return new MetastoreError('request-too-large')
   }
 
   /** Adds the command's flags and stamp, and submits it. */
@@ -200,10 +260,9 @@ export class Proposer {
     options: WriteOptions,
   ): Promise<Response> {
     const envelope = this.#encode(command)
-    if (!options.isSizeChecked && isTooLarge(envelope, command, this.#parts.maxRequestBytes)) {
-      return Promise.reject(new MetastoreError('request-too-large'))
-    }
-    const proposed: Proposed = { command, timing: options.timing }
+    const rejection = this.#sizeErrorOf(command, envelope.bytes.length - proposalIdBytes, options)
+    if (rejection !== undefined) return Promise.reject(rejection)
+    const proposed = new ProposedWrite(command, options, this.#approve)
     const turn = isOwnWrite(command, options) ? { ...options, client: memberClient } : options
     return this.#parts.node.propose(envelope, proposed, turn) as Promise<Response>
   }

@@ -36,6 +36,8 @@ export interface Proposed {
   /** Avoids decoding the entry. */
   readonly command: Command
   readonly timing: RequestTiming | undefined
+  /** Returns the outcome of another attempt, or undefined if the rejection is final. */
+  retryAfter?(rejection: MetastoreError): Promise<unknown> | undefined
 }
 
 interface Applied {
@@ -338,7 +340,7 @@ export class ReplicatedState implements StateMachine {
       const { response, compaction } = outcome
       if (compaction !== undefined) this.#compactions.emit(compaction, entry.index)
       if (response instanceof MetastoreError) {
-        entry.reject(response)
+        rejectOrRetry(entry, response)
         continue
       }
       if (entry.attachment !== undefined) this.#responses.emit(response)
@@ -429,6 +431,14 @@ function commandOf(entry: AppliedEntry): Command | undefined {
   if (entry.attachment !== undefined) return (entry.attachment as Proposed).command
   if (entry.payload.length === 0) return undefined
   return Command.decode(asBuffer(entry.payload))
+}
+
+/** Retrying from here spares every other write the promise that a `catch` would cost. */
+function rejectOrRetry(entry: AppliedEntry, rejection: MetastoreError): void {
+  const proposed = entry.settled ? undefined : (entry.attachment as Proposed | undefined)
+  const retried = proposed?.retryAfter?.(rejection)
+  if (retried === undefined) entry.reject(rejection)
+  else entry.respond(retried)
 }
 
 function timingOf({ attachment }: AppliedEntry): RequestTiming | undefined {

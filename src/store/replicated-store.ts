@@ -94,13 +94,11 @@ import type {
   MemoryStatus,
   StorageStatus,
   Store,
-  StoreRules,
   WatchStatus,
 } from './store.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
 
-export interface ReplicatedStoreParts
-  extends Omit<StoreContext, 'random' | 'onOwnWrite' | 'logger'> {
+export interface ReplicatedStoreParts extends Omit<StoreContext, 'random' | 'onOwnWrite'> {
   readonly gate: ServingGate
   readonly hub: WatchHub
   readonly leases: LeaseService
@@ -130,7 +128,7 @@ export class ReplicatedStore implements Store {
   readonly health: HealthProbes
   readonly history: HistoryService
   readonly imports: Imports
-  readonly rules: StoreRules
+  readonly rules: RuleService
   /** Operation counters since startup. */
   readonly operations: OperationCounts
   /** The member's memory for requests in flight, which its host and topics share. */
@@ -150,7 +148,7 @@ export class ReplicatedStore implements Store {
     this.health = new HealthProbes(parts)
     this.history = new HistoryService(parts)
     this.imports = new Imports(parts)
-    this.rules = new RuleService()
+    this.rules = new RuleService(parts)
     this.operations = parts.operations
     this.budget = parts.budget
     this.#rangeStreams = new RangeStreams(parts)
@@ -548,7 +546,11 @@ export class ReplicatedStore implements Store {
     this.#rangeStreams.close()
     this.budget.rejectWaiting(new MetastoreError('server-stopped'))
     this.#snapshots.close()
-    await this.#parts.indexSaver?.close()
+    await Promise.all([
+      this.#parts.ruleGate.close(),
+      this.rules.close(),
+      this.#parts.indexSaver?.close(),
+    ])
     await Promise.all([
       this.auth.close(),
       this.#hashes.close(),

@@ -116,6 +116,7 @@ function clusterState() {
     asRoot('kv/range', keysUnder(folders.topics)),
     asRoot('lease/leases').then((response) => new Set(response.leases)),
     asRoot('auth/status'),
+    asRoot('metastore/rules/list'),
     asRoot('cluster/member/list'),
     asRoot('maintenance/alarm'),
     asRoot('metastore/topics/read', { topic: 'events' }),

@@ -23,6 +23,7 @@ const storeMethods: Methods = {
   cluster: optionsAt(1, 'addMember removeMember updateMember promoteMember'),
   history: optionsAt(1, 'list info resolve diff rollback'),
   imports: { apply: 1 },
+  rules: optionsAt(1, 'list schema change'),
 }
 
 const topicsMethods: Methods = {
@@ -41,7 +42,8 @@ type CallerOptional<F> = F extends (...args: [...infer Leading, infer Options]) 
     : F
   : F
 
-type Part = 'store' | 'topics' | 'auth' | 'cluster' | 'history' | 'imports' | 'catalog' | 'brokers'
+type Part =
+  'store' | 'topics' | 'auth' | 'cluster' | 'history' | 'imports' | 'rules' | 'catalog' | 'brokers'
 
 /** Gives each method that requires a caller an overload that does not. */
 export type Bound<T> = T & { [K in keyof T]: K extends Part ? Bound<T[K]> : CallerOptional<T[K]> }

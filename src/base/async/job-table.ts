@@ -37,6 +37,8 @@ export const jobTable = {
   // The store
   'checking memory': { everyMs: 1000 },
   'saving the key index': { everyMs: 10_000 },
+  // Later if the last run was slow.
+  'counting the use of prefix quotas': { everyMs: 10_000 },
   // Every member samples revisions, and only the leader compacts.
   'auto-compaction': { everyMs: '--auto-compaction-retention', firstMs: 0 },
   'early compaction': { everyMs: 1000, firstMs: 0 },

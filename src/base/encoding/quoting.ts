@@ -7,7 +7,7 @@ export const maxQuotedBytes = 200
  * Maximum length of an error message. Even percent-encoded, it fits gRPC's default 8 KiB trailer
  * limit.
  */
-const maxMessageBytes = 1024
+export const maxMessageBytes = 1024
 
 const ellipsis = '...'
 

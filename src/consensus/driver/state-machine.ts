@@ -9,7 +9,9 @@ export interface AppliedEntry {
   readonly payload: Buffer
   /** The proposer's attachment. Undefined unless proposed by this process. */
   readonly attachment: unknown
-  /** Resolves the proposer's promise, if the proposer is in this process. */
+  /** True if the proposer is in this process, but no longer waits. */
+  readonly settled?: boolean
+  /** Resolves the proposer's promise, if the proposer is in this process. `result` may be a promise. */
   respond(result: unknown): void
   /** Rejects the proposer's promise. The entry still counts as applied. */
   reject(error: Error): void

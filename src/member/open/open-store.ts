@@ -82,6 +82,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     progressIntervalMs: configuration.watchProgressIntervalMs,
     earlyCompaction: earlyCompactionOf(options),
     passwords: new BcryptPasswords(configuration.bcryptCost),
+    schemaChecker: options.environment.openSchemaChecker?.(),
     certificatesLogIn: configuration.clientTls?.clients.isRequired,
     tokenTtlMs: configuration.authTokenTtlMs,
     jsonWebTokens,

@@ -1,4 +1,3 @@
-import { type Envelope, proposalIdBytes } from '../../consensus/driver/index.js'
 import { Command } from '../../wire/index.js'
 
 /**
@@ -9,11 +8,11 @@ const encodingOverheadBytes = 13
 
 /** The header and the stamp are not counted: the limit is the same for all users. */
 export function isTooLarge(
-  envelope: Envelope,
+  encodedBytes: number,
   { header, stamp }: Command,
   maxBytes: number,
 ): boolean {
-  const excessBytes = envelope.bytes.length - proposalIdBytes + encodingOverheadBytes - maxBytes
+  const excessBytes = encodedBytes + encodingOverheadBytes - maxBytes
   if (excessBytes <= 0) return false
   return excessBytes > Command.encode(Object.assign(Command.create(), { header, stamp })).length
 }

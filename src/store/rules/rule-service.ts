@@ -1,23 +1,111 @@
-import { MetastoreError } from '../../base/errors/errors.js'
-import type { ChangeRuleResponse, GetSchemaResponse, ListRulesResponse } from '../../wire/index.js'
-import type { QuotaStatus, StoreRules } from '../store.js'
+import {
+  type ByteString,
+  fromByteString,
+  prefixEnd,
+  toByteString,
+} from '../../base/encoding/bytes.js'
+import {
+  ChangeRule,
+  ChangeRuleRequest,
+  type ChangeRuleResponse,
+  GetSchemaRequest,
+  GetSchemaResponse,
+  type ListRulesRequest,
+  ListRulesResponse,
+  RuleSummary,
+} from '../../wire/index.js'
+import type { StoreContext } from '../context.js'
+import { type KeyRange, ruleRequestError } from '../mvcc/index.js'
+import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
+import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
+import { schemaNotFound } from './rule-errors.js'
+import { schemaBytesOf } from './rule-gate.js'
+
+type RuleServiceParts = QuotaUsageParts &
+  Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate'>
 
 export class RuleService implements StoreRules {
-  // SKELETON(145, B): every method.
+  readonly #parts: RuleServiceParts
+  readonly #usage: QuotaUsage
 
-  list(): Promise<ListRulesResponse> {
-    return Promise.reject(new MetastoreError('unimplemented'))
+  constructor(parts: RuleServiceParts) {
+    this.#parts = parts
+    this.#usage = new QuotaUsage(parts)
   }
 
-  schema(): Promise<GetSchemaResponse> {
-    return Promise.reject(new MetastoreError('unimplemented'))
+  async list(
+    { withUsage }: Partial<ListRulesRequest>,
+    options: CallerOptions,
+  ): Promise<ListRulesResponse> {
+    const { node, state, headers } = this.#parts
+    const { auth, rules } = state.keyValues
+    await node.readIndex(options)
+    auth.require(options.caller, 'user')
+    const header = headers.now()
+    const readable = rules.all.filter(({ prefix }) => auth.mayRead(options.caller, under(prefix)))
+    const summaries: RuleSummary[] = []
+    for (const { prefix, schema, quota } of readable) {
+      summaries.push(
+        RuleSummary.create({
+          prefix: fromByteString(prefix),
+          schemaBytes: schema === undefined ? 0 : schemaBytesOf(schema),
+          quota,
+          usedBytes: withUsage && quota ? await this.#usage.current(prefix, options) : 0,
+        }),
+      )
+    }
+    return ListRulesResponse.create({ header, rules: summaries })
   }
 
-  change(): Promise<ChangeRuleResponse> {
-    return Promise.reject(new MetastoreError('unimplemented'))
+  async schema(
+    init: Partial<GetSchemaRequest>,
+    options: CallerOptions,
+  ): Promise<GetSchemaResponse> {
+    const { node, state, headers } = this.#parts
+    const prefix = toByteString(GetSchemaRequest.create(init).prefix)
+    await node.readIndex(options)
+    state.keyValues.auth.require(options.caller, { access: 'read', keys: under(prefix) })
+    const schema = state.keyValues.rules.get(prefix)?.schema
+    if (schema === undefined) throw schemaNotFound(prefix)
+    return GetSchemaResponse.create({ header: headers.now(), schema })
+  }
+
+  async change(
+    init: Partial<ChangeRuleRequest>,
+    options: CallerOptions,
+  ): Promise<ChangeRuleResponse> {
+    const { state, proposer, ruleGate } = this.#parts
+    const request = ChangeRuleRequest.create(init)
+    state.keyValues.auth.require(options.caller, 'root')
+    const error = ruleRequestError(request)
+    if (error !== undefined) throw error
+    const submit = (changeRule: ChangeRule) =>
+      proposer.propose<ChangeRuleResponse>({ changeRule }, options)
+    const { setSchema } = request
+    if (setSchema === undefined) return submit(ChangeRule.create({ request }))
+    return ruleGate.setSchema({ ...request, setSchema }, options, submit)
   }
 
   quotas(): readonly QuotaStatus[] {
-    return []
+    const { state, ruleGate } = this.#parts
+    return state.keyValues.rules.all.flatMap(({ prefix, quota }) =>
+      quota === undefined
+        ? []
+        : {
+            prefix: fromByteString(prefix),
+            bytes: quota.bytes,
+            writesPerSecond: quota.writesPerSecond,
+            usedBytes: quota.bytes > 0 ? this.#usage.latest(prefix) : undefined,
+            waitingWrites: ruleGate.waitingWrites(prefix),
+          },
+    )
   }
+
+  close(): Promise<void> {
+    return this.#usage.close()
+  }
+}
+
+function under(prefix: ByteString): KeyRange {
+  return { start: prefix, end: prefixEnd(prefix) }
 }

@@ -114,6 +114,12 @@ const table: Record<string, Record<string, Sample>> = {
     Import: ['writer', { changes: [{ key: base64('app/imported') }] }],
     ImportLimits: ['removed', {}],
   },
+  'metastore.v1.Rules': {
+    // Leaves out the prefixes that the caller may not read.
+    List: ['removed', { with_usage: true }],
+    GetSchema: ['reader', { prefix }, /has no schema/],
+    Change: ['root', { prefix, set_quota: { bytes: 1_000_000 } }],
+  },
   'metastore.v1.Topics': {
     RegisterBroker: ['root', { broker_id: 1 }, /member/],
     UnregisterBroker: ['root', { broker_id: 1 }, /broker/],

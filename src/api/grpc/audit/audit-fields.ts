@@ -5,7 +5,9 @@ import { isUtf8 } from 'node:buffer'
 import { asBuffer, fromByteString, prefixEnd, toByteString } from '../../../base/encoding/bytes.js'
 import { abridge } from '../../../base/encoding/quoting.js'
 import { toHexId } from '../../../base/ids.js'
+import { digestOfSchema } from '../../../store/index.js'
 import type {
+  ChangeRuleRequest,
   KeyChange,
   LeaderKey,
   Permission,
@@ -99,6 +101,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     isLearner: request.isLearner,
     alarm: request.alarm === undefined ? undefined : ['none', 'nospace', 'corrupt'][request.alarm],
     operation: operations[action]?.[request.action ?? 0],
+    ...(action === 'Rules.Change' ? ruleFields(given ?? {}) : undefined),
     partition: request.partition,
     partitions: request.partitions,
     settings: request.config && listOf(request.config, ({ name }) => name),
@@ -118,6 +121,26 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
 const operations: Readonly<Record<string, readonly string[]>> = {
   'Maintenance.Alarm': ['get', 'activate', 'deactivate'],
   'Maintenance.Downgrade': ['validate', 'enable', 'cancel'],
+}
+
+const ruleChanges = {
+  setSchema: 'set-schema',
+  removeSchema: 'remove-schema',
+  setQuota: 'set-quota',
+  removeQuota: 'remove-quota',
+} as const
+
+/** A schema can contain values, so only its digest is logged. */
+function ruleFields(request: Partial<ChangeRuleRequest>): AuditFields {
+  const { setSchema, setQuota } = request
+  const kinds = Object.keys(ruleChanges) as (keyof typeof ruleChanges)[]
+  const kind = kinds.find((each) => request[each])
+  return {
+    operation: kind && ruleChanges[kind],
+    schemaDigest: setSchema && digestOfSchema(setSchema),
+    quotaBytes: setQuota?.bytes || undefined,
+    writesPerSecond: setQuota?.writesPerSecond || undefined,
+  }
 }
 
 function rangesOf(request: Request, ownKey: Uint8Array | undefined): readonly KeyRange[] {

@@ -24,6 +24,7 @@ const services = [
   'metastore.v1.Admin',
   'metastore.v1.History',
   'metastore.v1.Keys',
+  'metastore.v1.Rules',
   'v3electionpb.Election',
   'v3lockpb.Lock',
 ]

@@ -1,0 +1,266 @@
+import { abortable, writeCanceledError } from '../../base/async/cancel-signal.js'
+import type { Claimant } from '../../base/budgets/fair-budget.js'
+import type { MemoryBudget } from '../../base/budgets/memory-budget.js'
+import type { Caller } from '../../base/caller.js'
+import { type ByteString, prefixEnd, toByteString } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
+import type { RaftNode } from '../../consensus/driver/index.js'
+import type { SchemaCheck, SchemaChecker } from '../../domain/rules/schema-checker.js'
+import {
+  type ChangeRule,
+  type ChangeRuleRequest,
+  Command,
+  CommandHeader,
+  type PrefixSchema,
+} from '../../wire/index.js'
+import type { ReadBudget } from '../kv/read-budget.js'
+import { makeRequire } from '../membership/members.js'
+import {
+  digestOfSchema,
+  digestOfSettings,
+  planWrite,
+  type Rule,
+  readSettings,
+  singleKey,
+} from '../mvcc/index.js'
+import { rulesVersion } from '../mvcc/release.js'
+import { checkScan } from '../proposal-rules/scan-limit.js'
+import type { ReplicatedState } from '../replicated-state.js'
+import { planChecks } from './edited-settings.js'
+import { Lanes } from './lanes.js'
+import { checkFailed, violationError } from './rule-errors.js'
+import { Turns } from './turns.js'
+import { type QueuedWrite, WaitingRoom } from './waiting-room.js'
+import { WriteRates } from './write-rate.js'
+
+const maxAttempts = 20
+
+type WriteOptions = Claimant & { readonly caller: Caller }
+
+export interface RuleGateParts {
+  readonly state: Pick<ReplicatedState, 'keyValues'>
+  readonly node: Pick<RaftNode, 'readIndex'>
+  readonly reads: Pick<ReadBudget, 'run' | 'scan'>
+  readonly budget: MemoryBudget
+  readonly clock: Clock
+  readonly memberId: bigint
+  /** Owned by the gate. */
+  readonly checker: SchemaChecker | undefined
+}
+
+/** A write under a prefix with a rule. */
+export interface GatedWrite<Response> {
+  readonly command: Command
+  readonly sizeBytes: number
+  readonly options: WriteOptions
+  /** Proposes the command, or a copy of it with an approval. */
+  readonly submit: (command: Command) => Promise<Response>
+}
+
+/**
+ * The proposer's part of the rules: it paces writes, and validates them against schemas. Apply
+ * accepts an edit under a schema only with an approval from here that is still current.
+ */
+export class RuleGate {
+  readonly #parts: RuleGateParts
+  readonly #rates: WriteRates
+  readonly #lanes: Lanes
+  readonly #turns: Turns
+  #isClosed = false
+
+  constructor(parts: RuleGateParts) {
+    const { state, budget, clock, memberId } = parts
+    const { rules } = state.keyValues
+    const room = new WaitingRoom(budget.requests.capacity)
+    const rateOf = (prefix: ByteString) => rules.get(prefix)?.quota?.writesPerSecond ?? 0
+    this.#parts = parts
+    this.#rates = new WriteRates({ clock, room, rateOf })
+    this.#lanes = new Lanes(room)
+    this.#turns = new Turns(clock, memberId)
+    rules.onAttempt((attempt) => this.#turns.record(attempt))
+  }
+
+  /** Whether the command must go through {@link pass}. Apply alone enforces a limit on bytes. */
+  appliesTo(command: Command): boolean {
+    return this.#rulesOf(command).some(needsProposer)
+  }
+
+  /** The writes that wait for the prefix's rate limit. */
+  waitingWrites(prefix: ByteString): number {
+    return this.#rates.waitingWrites(prefix)
+  }
+
+  /**
+   * Submits a write once the rules allow it.
+   * @throws MetastoreError `prefix-queue-full`, `schema-violation`, `schema-check-failed`,
+   * `schema-conflict`, and the errors of a permission check, a read index and `submit`
+   */
+  pass<Response>(write: GatedWrite<Response>): Promise<Response> {
+    return abortable(this.#pass(write), write.options.signal, writeCanceledError)
+  }
+
+  /** Like {@link pass}, for a write that apply has rejected because it had no approval. */
+  approve<Response>(write: GatedWrite<Response>): Promise<Response> {
+    return abortable(this.#approve(write), write.options.signal, writeCanceledError)
+  }
+
+  /**
+   * Submits a new schema if the stored settings match it.
+   * @throws MetastoreError `invalid-rule`, and as {@link pass}
+   */
+  setSchema<Response>(
+    request: ChangeRuleRequest & { readonly setSchema: PrefixSchema },
+    options: WriteOptions,
+    submit: (change: ChangeRule) => Promise<Response>,
+  ): Promise<Response> {
+    const { state, reads } = this.#parts
+    const { setSchema: schema } = request
+    const prefix = toByteString(request.prefix)
+    const schemaDigest = digestOfSchema(schema)
+    const sizeBytes = schemaBytesOf(schema)
+    const submitted = this.#inLanes([prefix], { ...options, sizeBytes }, async () => {
+      const settings = await reads.scan(
+        (share) => state.keyValues.compare(readSettings, prefix, share),
+        options,
+      )
+      await this.#check({ prefix, schema, schemaDigest, settings }, options, true)
+      return submit({ request, settingsDigest: digestOfSettings(settings) })
+    })
+    return abortable(submitted, options.signal, writeCanceledError)
+  }
+
+  /** Rejects all waiting writes. Idempotent. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    const error = new MetastoreError('server-stopped')
+    this.#rates.rejectWaiting(error)
+    this.#lanes.rejectWaiting(error)
+    this.#turns.clear()
+    await this.#parts.checker?.close()
+  }
+
+  async #pass<Response>(write: GatedWrite<Response>): Promise<Response> {
+    const { command, options, sizeBytes } = write
+    await this.#authorize(write)
+    const queued = { ...options, sizeBytes }
+    // Inner prefixes come first, so that writes which they hold back use no tokens of an outer one.
+    for (const { prefix } of this.#rulesOf(command).toReversed()) {
+      this.#requireOpen()
+      await this.#rates.take(prefix, queued)
+    }
+    await checkScan(this.#parts, command, options)
+    return (await this.#editsSettings(write)) ? this.#approve(write) : write.submit(command)
+  }
+
+  /** An unauthorized caller must take no token, and learn nothing from a check. */
+  async #authorize({ command, options }: GatedWrite<unknown>): Promise<void> {
+    try {
+      this.#admit(command)
+    } catch {
+      // This member may lag.
+      await this.#parts.node.readIndex(options)
+      this.#admit(command)
+    }
+  }
+
+  #admit(command: Command): void {
+    this.#parts.state.keyValues.auth.admit(command, { skipsLeases: true })
+  }
+
+  /** Judged by this member's state, so that locks and leased keys never queue. */
+  async #editsSettings({ command, options }: GatedWrite<unknown>): Promise<boolean> {
+    const { state, reads } = this.#parts
+    const rules = this.#schemasOf(command)
+    if (rules.length === 0) return false
+    const plan = await reads.scan(
+      (share) => state.keyValues.compare(planWrite, { command, rules }, share),
+      options,
+    )
+    return plan.schemas.length > 0
+  }
+
+  #approve<Response>(write: GatedWrite<Response>): Promise<Response> {
+    const { state, reads, memberId } = this.#parts
+    const { command, options, sizeBytes } = write
+    const prefixes = this.#schemasOf(command).map(({ prefix }) => prefix)
+    return this.#inLanes(prefixes, { ...options, sizeBytes }, async () => {
+      const { plan, checks } = await reads.scan((share) => {
+        // Permissions and rules may have changed during the wait.
+        this.#admit(command)
+        const rules = this.#schemasOf(command)
+        return state.keyValues.compare(planChecks, { command, rules }, share)
+      }, options)
+      for (const check of checks) await this.#check(check, options, false)
+      const approval = { revision: plan.revision, digest: plan.digest, memberId }
+      const header = CommandHeader.create({ ...command.header, approval })
+      const approved = Command.create({ ...command, header })
+      makeRequire(approved, rulesVersion)
+      return write.submit(approved)
+    })
+  }
+
+  /** Repeats `attempt` on the current state while it loses races. Other failures may have had an effect. */
+  #inLanes<Response>(
+    prefixes: readonly ByteString[],
+    write: QueuedWrite,
+    attempt: () => Promise<Response>,
+  ): Promise<Response> {
+    return this.#lanes.run(prefixes, write, async () => {
+      for (let attempts = 1; ; attempts++) {
+        await this.#turns.wait(prefixes, write.signal)
+        await this.#catchUp(prefixes, write)
+        try {
+          return await attempt()
+        } catch (error) {
+          if (!hasCode(error, 'schema-conflict') || attempts === maxAttempts) throw error
+        }
+      }
+    })
+  }
+
+  async #catchUp(prefixes: readonly ByteString[], { signal }: QueuedWrite): Promise<void> {
+    this.#requireOpen()
+    try {
+      await this.#parts.node.readIndex({ signal })
+    } catch (error) {
+      // Without a quorum, the waiting writes would time out one after another.
+      if (!signal?.aborted) this.#lanes.rejectWaiting(error, prefixes)
+      throw error
+    }
+  }
+
+  async #check(check: SchemaCheck, options: WriteOptions, isStored: boolean): Promise<void> {
+    const { checker, state } = this.#parts
+    const { prefix } = check
+    if (checker === undefined) throw checkFailed(prefix, 'this member has no schema validator')
+    const verdict = await checker.check(check, options.signal)
+    if (verdict.count === 0) return
+    const mayRead = (key: ByteString | undefined) =>
+      state.keyValues.auth.mayRead(
+        options.caller,
+        key === undefined ? { start: prefix, end: prefixEnd(prefix) } : singleKey(key),
+      )
+    throw violationError({ prefix, verdict, isStored, mayRead })
+  }
+
+  #rulesOf(command: Command): readonly Rule[] {
+    return this.#parts.state.keyValues.rules.touchedBy(command)
+  }
+
+  #schemasOf(command: Command): readonly Rule[] {
+    return this.#rulesOf(command).filter(({ schema }) => schema !== undefined)
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosed) throw new MetastoreError('server-stopped')
+  }
+}
+
+function needsProposer({ schema, quota }: Rule): boolean {
+  return schema !== undefined || (quota !== undefined && quota.writesPerSecond > 0)
+}
+
+export function schemaBytesOf({ files }: PrefixSchema): number {
+  return files.reduce((sum, { name, json }) => sum + Buffer.byteLength(name + json), 0)
+}
