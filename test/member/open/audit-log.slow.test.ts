@@ -186,6 +186,29 @@ test('logs a rollback once, but not its preview', async () => {
   ])
 })
 
+test('logs changes of rules without the text of a schema, and the writes that they reject', async () => {
+  const { server, post, closeAndRead } = await start({})
+  await using _server = server
+  await using client = connect(server.endpoints)
+  const files = [{ name: 's.json', json: '{"additionalProperties":{"const":"secret"}}' }]
+  await post('metastore/rules/change', { prefix: 'a/', set_schema: { files } })
+  expect(await post('kv/put', { key: 'a/k', value: 'other' })).toMatchObject({ code: 3 })
+  await expect(client.put('a/k', 'other')).rejects.toMatchObject({ code: 'schema-violation' })
+  const quota = { bytes: 1, writes_per_second: 9 }
+  await post('metastore/rules/change', { prefix: 'a/', set_quota: quota })
+  expect(await post('kv/put', { key: 'a/k', value: 'secret' })).toMatchObject({ code: 8 })
+  await post('metastore/rules/change', { prefix: 'a/', remove_schema: true })
+  const change = { action: 'Rules.Change', outcome: 'ok', keys: [{ key: 'a/', rangeEnd: 'a0' }] }
+  expect(await closeAndRead()).toMatchObject([
+    { ...change, operation: 'set-schema', schemaDigest: expect.stringMatching(/^[0-9a-f]{64}$/) },
+    { action: 'KV.Put', error: 'schema-violation' },
+    { action: 'KV.Put', error: 'schema-violation' },
+    { ...change, operation: 'set-quota', quotaBytes: 1, writesPerSecond: 9 },
+    { action: 'KV.Put', error: 'prefix-quota-exceeded' },
+    { ...change, operation: 'remove-schema' },
+  ])
+})
+
 test('the file may be in a new data directory, and is appended to after a restart', async () => {
   const options = { dataDirectory: folder, engine: 'memory' } as const
   for (const revisions of [[2], [2, 3]]) {

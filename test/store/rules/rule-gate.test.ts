@@ -1,0 +1,264 @@
+import { describe, expect, test } from 'vitest'
+import { CancelSource } from '../../../src/base/async/cancel-signal.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { isAtRevision } from '../../../src/wire/index.js'
+import { bytes, deleteOp, putOp, rejection } from '../../support/requests.js'
+import { idOf, requestTimeoutMs, type Store } from '../store-cluster.js'
+import { enableAuthFor, put, setQuota, setSchema, startWithRules } from './rules-cluster.js'
+
+const shop = { properties: { discount: { type: 'integer', maximum: 50 } } }
+const notBoth = { not: { required: ['a', 'b'] } }
+
+async function keysOf(store: Store): Promise<string[]> {
+  const { kvs } = await store.range({ key: bytes('\0'), rangeEnd: bytes('\0') })
+  return kvs.map(({ key, value }) => `${key}=${value}`)
+}
+
+describe('a schema', () => {
+  test('rejects every kind of write that would violate it, and changes nothing', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait } = started
+    await wait(put(store, 'shop/discount', '500'))
+    await wait(put(store, 'shop/discount', '5'))
+    await wait(setSchema(store, 'shop/', { ...shop, required: ['discount'] }))
+    const { id: lease } = await wait(store.leaseGrant({ ttl: 60 }))
+    const key = bytes('shop/discount')
+    const { commit } = store.getRaftStatus()
+    await expect(wait(put(store, 'shop/discount', '51'))).rejects.toThrow(
+      'the settings would not match the schema of "shop/": "shop/discount" must be <= 50',
+    )
+    const writes = [
+      () => store.deleteRange({ key }),
+      () => store.deleteRange({ key: bytes('a'), rangeEnd: bytes('z') }),
+      () => store.put({ key, value: bytes('5'), lease }),
+      () => store.txn({ success: [putOp('other', ''), deleteOp('shop/discount')] }),
+      () => store.history.rollback({ key, targetRevision: 2 }),
+    ]
+    for (const write of writes)
+      expect(await rejection(wait<unknown>(write()))).toBe('schema-violation')
+    expect(store.getRaftStatus().commit).toBe(commit)
+    await wait(put(store, 'shop/discount', '50'))
+    expect(await wait(keysOf(store))).toEqual(['shop/discount=50'])
+  })
+
+  test('applies together with that of an outer prefix', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait } = started
+    await wait(setSchema(store, 'all/shop/', shop))
+    const outer = { properties: { shop: { properties: { discount: { minimum: 10 } } } } }
+    await wait(setSchema(store, 'all/', outer))
+    await expect(wait(put(store, 'all/shop/discount', '9'))).rejects.toThrow('schema of "all/"')
+    await expect(wait(put(store, 'all/shop/discount', '51'))).rejects.toThrow('of "all/shop/"')
+    await wait(put(store, 'all/shop/discount', '10'))
+  })
+
+  test('lets only one of two racing writes through if they are invalid together', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait, checkerOf } = started
+    const follower = await cluster.follower()
+    await wait(setSchema(leader, 'shop/', notBoth))
+    checkerOf(follower).before = () => put(leader, 'shop/a', '1')
+    expect(await rejection(wait(put(follower, 'shop/b', '1')))).toBe('schema-violation')
+    expect(checkerOf(follower).checks).toBe(2)
+    expect(await wait(keysOf(follower))).toEqual(['shop/a=1'])
+  })
+
+  test('gives up on a write that loses 20 races', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait, checkerOf } = started
+    const follower = await cluster.follower()
+    await wait(setSchema(leader, 'shop/', shop))
+    const checker = checkerOf(follower)
+    checker.before = () => put(leader, 'shop/a', `${checker.checks}`)
+    expect(await rejection(wait(put(follower, 'shop/b', '1')))).toBe('schema-conflict')
+    expect(await wait(keysOf(follower))).toEqual(['shop/a=20'])
+  })
+
+  test('lets busy members take turns', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait } = started
+    await wait(setSchema(leader, 'shop/', shop))
+    const writers: bigint[] = []
+    const writes = cluster.all().flatMap((store) =>
+      Array.from({ length: 25 }, async (_, at) => {
+        await put(store, `shop/m${idOf(store)}`, `${at}`)
+        writers.push(idOf(store))
+      }),
+    )
+    await wait(Promise.all(writes))
+    expect(new Set(writers.slice(0, 12)).size).toBe(3)
+  })
+
+  test('binds a member that has yet to apply it', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait } = started
+    const follower = await cluster.follower()
+    cluster.stall(follower)
+    await wait(setSchema(leader, 'shop/', shop))
+    const invalid = rejection(put(follower, 'shop/discount', '51'))
+    const valid = put(follower, 'shop/name', 'x')
+    const signal = new CancelSource()
+    const canceled = rejection(put(follower, 'shop/canceled', 'x', { signal }))
+    cluster.resume(follower)
+    const { commit } = leader.getRaftStatus()
+    await cluster.clock.until(() => leader.getRaftStatus().commit > commit)
+    signal.abort(undefined)
+    expect(await wait(invalid)).toBe('schema-violation')
+    expect(await wait(canceled)).toBe('request-canceled')
+    await wait(valid)
+    expect(await wait(keysOf(leader))).toEqual(['shop/name=x'])
+  })
+
+  test('binds a transaction that takes another branch than its member expected', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait } = started
+    const follower = await cluster.follower()
+    await wait(setSchema(follower, 'shop/', shop))
+    cluster.stall(follower)
+    await wait(put(leader, 'flag', ''))
+    const compare = [isAtRevision(bytes('flag'), 0)]
+    const rejected = rejection(follower.txn({ compare, failure: [putOp('shop/discount', '51')] }))
+    cluster.resume(follower)
+    expect(await wait(rejected)).toBe('schema-violation')
+  })
+
+  test('does not hold up leased keys, or other prefixes, during a check', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait, checkerOf } = started
+    await wait(setSchema(store, 'shop/', shop))
+    const { id: lease } = await wait(store.leaseGrant({ ttl: 60 }))
+    const check = Promise.withResolvers<void>()
+    checkerOf(store).before = () => check.promise
+    const slow = put(store, 'shop/a', '1')
+    await wait(store.put({ key: bytes('shop/discount'), value: bytes('500'), lease }))
+    await wait(put(store, 'other', '1'))
+    check.resolve()
+    expect((await wait(slow)).header?.revision).toBe(4)
+  })
+
+  test('rejects a write that would leave too much to check', async () => {
+    const limits = { maxTxnOperations: 30_000, maxRequestBytes: 9 * 1024 * 1024 }
+    await using started = await startWithRules(1, { limits })
+    const { leader: store, wait } = started
+    await wait(setSchema(store, 'shop/', {}))
+    await expect(wait(put(store, 'shop/a', 'x'.repeat(8 * 1024 * 1024)))).rejects.toThrow(
+      'cannot check "shop/" against its schema: it would have more than 8 MiB of settings',
+    )
+    const success = Array.from({ length: 20_001 }, (_, at) => putOp(`shop/k${at}`, ''))
+    await expect(wait(store.txn({ success }))).rejects.toThrow('more than 20000 settings')
+  })
+
+  test('does not count the approval toward the size limit, and checks no oversized write', async () => {
+    const limits = { maxTxnOperations: 128, maxRequestBytes: 1000 }
+    await using started = await startWithRules(1, { limits })
+    const { leader: store, wait, checkerOf } = started
+    await wait(setSchema(store, 'shop/', {}))
+    for (const key of ['free/a', 'shop/a']) {
+      await wait(put(store, key, 'x'.repeat(973)))
+      expect(await rejection(wait(put(store, key, 'x'.repeat(974))))).toBe('request-too-large')
+    }
+    expect(checkerOf(store).checks).toBe(2)
+  })
+
+  test('fails all waiting writes at once without a quorum', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, wait } = started
+    const follower = await cluster.follower()
+    await wait(setSchema(follower, 'shop/', shop))
+    cluster.network.isolate(idOf(follower))
+    const writes = ['a', 'b', 'c'].map((key) => rejection(put(follower, `shop/${key}`, '1')))
+    const codes = await cluster.wait(Promise.all(writes), requestTimeoutMs + 1000)
+    expect(codes).toEqual(Array(3).fill('no-leader'))
+  })
+
+  test('tells a caller nothing about keys that they may not read', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait, checkerOf } = started
+    const dependentRequired = { on: ['hidden'] }
+    await wait(setSchema(store, 'shop/', { ...shop, dependentRequired }))
+    const asAnn = await wait(enableAuthFor(store, 'shop/discount', 'shop/on'))
+    await expect(wait(put(store, 'shop/discount', '51', asAnn))).rejects.toThrow('"shop/discount"')
+    await expect(wait(put(store, 'shop/on', '1', asAnn))).rejects.toThrow(
+      /schema of "shop\/": 1 violation in keys that you may not read$/,
+    )
+    const { checks } = checkerOf(store)
+    expect(await rejection(wait(put(store, 'shop/x', '1', asAnn)))).toBe('permission-denied')
+    expect(checkerOf(store).checks).toBe(checks)
+  })
+
+  test('checks no write whose permission was revoked while it waited', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait, checkerOf } = started
+    await wait(setSchema(store, 'shop/', shop))
+    const asAnn = await wait(enableAuthFor(store, 'shop/', 'other/'))
+    checkerOf(store).before = () => {
+      checkerOf(store).before = undefined
+      return store.auth.change({ userRevokeRole: { name: 'ann', role: 'ann' } })
+    }
+    const first = put(store, 'shop/a', '1')
+    const second = rejection(put(store, 'shop/discount', '51', asAnn))
+    await wait(first)
+    expect(await wait(second)).toBe('auth-revision-old')
+  })
+})
+
+describe('a write rate', () => {
+  test('paces its prefix and nothing else', async () => {
+    await using started = await startWithRules(1)
+    const { cluster, leader: store, wait } = started
+    await wait(setQuota(store, 'data/', { writesPerSecond: 10 }))
+    const startMs = cluster.clock.nowMs()
+    const writes = Array.from({ length: 30 }, () => put(store, 'data/a', ''))
+    await wait(Promise.all([put(store, 'other', ''), ...writes.slice(0, 10)]))
+    expect(cluster.clock.nowMs() - startMs).toBeLessThan(100)
+    expect(store.rules.quotas()).toMatchObject([{ writesPerSecond: 10, waitingWrites: 20 }])
+    await wait(Promise.all(writes))
+    expect(cluster.clock.nowMs() - startMs).toBeCloseTo(2000, -2)
+  })
+
+  test('drops a write at its deadline', async () => {
+    await using started = await startWithRules(1)
+    const { cluster, leader: store, wait } = started
+    await wait(setQuota(store, 'data/', { writesPerSecond: 1 }))
+    await wait(put(store, 'data/a', ''))
+    const signal = new CancelSource()
+    cluster.clock.schedule(500, () => signal.abort(new MetastoreError('deadline-exceeded')))
+    expect(await rejection(wait(put(store, 'data/b', '', { signal })))).toBe('request-timed-out')
+    await wait(put(store, 'data/c', ''))
+    expect(await wait(keysOf(store))).toEqual(['data/a=', 'data/c='])
+  })
+
+  test('spends no tokens on denied writes, or on those that an inner prefix holds back', async () => {
+    await using started = await startWithRules(1)
+    const { cluster, leader: store, wait } = started
+    await wait(setQuota(store, 'data/', { writesPerSecond: 2 }))
+    await wait(setQuota(store, 'data/inner/', { writesPerSecond: 1 }))
+    const asAnn = await wait(enableAuthFor(store, 'a/', 'b/'))
+    const startMs = cluster.clock.nowMs()
+    expect(await rejection(wait(put(store, 'data/x', '', asAnn)))).toBe('permission-denied')
+    const inner = [1, 2, 3].map(() => put(store, 'data/inner/a', ''))
+    await wait(inner[0] as Promise<unknown>)
+    await wait(put(store, 'data/b', ''))
+    expect(cluster.clock.nowMs() - startMs).toBeLessThan(100)
+    await wait(Promise.all(inner))
+  })
+})
+
+test('closing the store rejects the waiting writes and closes the checker', async () => {
+  await using started = await startWithRules(1)
+  const { cluster, leader: store, wait, checkerOf } = started
+  await wait(setQuota(store, 'data/', { writesPerSecond: 1 }))
+  await wait(setSchema(store, 'shop/', shop))
+  await wait(put(store, 'data/a', ''))
+  const check = Promise.withResolvers<void>()
+  checkerOf(store).before = () => check.promise
+  const [checked, ...waiting] = ['shop/a', 'shop/b', 'data/b'].map((key) =>
+    rejection(put(store, key, '')),
+  )
+  await cluster.clock.advance(10)
+  await wait(store.close())
+  expect(await Promise.all(waiting)).toEqual(['server-stopped', 'server-stopped'])
+  check.resolve()
+  expect(await checked).toBe('server-stopped')
+  expect(checkerOf(store).isClosed).toBe(true)
+})

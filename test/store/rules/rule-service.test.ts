@@ -1,0 +1,110 @@
+import { expect, test } from 'vitest'
+import { anonymous } from '../../../src/base/caller.js'
+import { bytes, rejection } from '../../support/requests.js'
+import {
+  enableAuthFor,
+  put,
+  schemaOf,
+  setQuota,
+  setSchema,
+  startWithRules,
+} from './rules-cluster.js'
+
+const shop = { properties: { discount: { type: 'integer', maximum: 50 } } }
+const prefix = bytes('shop/')
+
+test('a schema is set only if the stored settings match, and is read on any member', async () => {
+  await using started = await startWithRules(3)
+  const { cluster, leader, wait } = started
+  const follower = await cluster.follower()
+  await wait(put(leader, 'shop/discount', '500'))
+  await expect(wait(setSchema(follower, 'shop/', shop))).rejects.toThrow(
+    'the stored settings do not match the schema of "shop/": "shop/discount" must be <= 50',
+  )
+  await wait(put(leader, 'shop/discount', '5'))
+  await wait(setSchema(leader, 'shop/', shop))
+  expect((await wait(follower.rules.schema({ prefix }))).schema).toEqual(schemaOf(shop))
+  await wait(leader.rules.change({ prefix, removeSchema: true }))
+  await expect(wait(follower.rules.schema({ prefix }))).rejects.toThrow('"shop/" has no schema')
+  await wait(put(follower, 'shop/discount', '500'))
+})
+
+test('a write during the check of a new schema is checked too', async () => {
+  await using started = await startWithRules(1)
+  const { leader: store, wait, checkerOf } = started
+  checkerOf(store).before = () => put(store, 'shop/discount', '500')
+  expect(await rejection(wait(setSchema(store, 'shop/', shop)))).toBe('schema-violation')
+  expect((await wait(store.rules.list({}))).rules).toEqual([])
+})
+
+test('an invalid rule stays out of the log', async () => {
+  await using started = await startWithRules(1)
+  const { leader: store, wait } = started
+  const { commit } = store.getRaftStatus()
+  const changes = [
+    () => store.rules.change({ prefix }),
+    () => setSchema(store, 'shop', shop),
+    () => setSchema(store, 'shop/', { type: 'no such type' }),
+    () => setQuota(store, 'data/', {}),
+  ]
+  for (const change of changes) expect(await rejection(wait(change()))).toBe('invalid-rule')
+  expect(store.getRaftStatus().commit).toBe(commit)
+})
+
+test('a member without a validator sets no schema', async () => {
+  await using started = await startWithRules(1, { schemaChecker: undefined })
+  const changed = setSchema(started.leader, 'shop/', shop)
+  expect(await rejection(started.wait(changed))).toBe('schema-check-failed')
+})
+
+test('rules need every member on this release', async () => {
+  await using started = await startWithRules(1)
+  const { cluster, leader, wait } = started
+  await wait(leader.cluster.addMember({ peerUrls: ['http://127.0.0.1:1'], isLearner: true }))
+  await cluster.settled()
+  expect(await rejection(wait(setQuota(leader, 'data/', { bytes: 1 })))).toBe('not-capable')
+})
+
+test('only root changes rules, and others see those of the prefixes that they may read', async () => {
+  await using started = await startWithRules(1)
+  const { leader: store, wait, checkerOf } = started
+  for (const name of ['shop/', 'shop/mine/', 'theirs/']) await wait(setSchema(store, name, shop))
+  const asAnn = await wait(enableAuthFor(store, 'shop/mine/', 'shop/'))
+  const { rules } = await wait(store.rules.list({}, asAnn))
+  expect(rules.map((rule) => rule.prefix.toString())).toEqual(['shop/mine/'])
+  await wait(store.rules.schema({ prefix: bytes('shop/mine/') }, asAnn))
+  expect(await rejection(wait(store.rules.schema({ prefix }, asAnn)))).toBe('permission-denied')
+  expect(await rejection(wait(store.rules.list({}, { caller: anonymous })))).toBe('user-name-empty')
+  const changed = store.rules.change({ prefix, setSchema: schemaOf({}) }, asAnn)
+  expect(await rejection(wait(changed))).toBe('permission-denied')
+  expect(checkerOf(store).checks).toBe(3)
+})
+
+test('the reported use of a quota follows writes and compactions', async () => {
+  await using started = await startWithRules(1)
+  const { cluster, leader: store, wait } = started
+  const listed = async () => (await wait(store.rules.list({ withUsage: true }))).rules[0]?.usedBytes
+  const versionBytes = 256 + 'data/a'.length + 100
+  const write = () => wait(put(store, 'data/a', 'x'.repeat(100)))
+  await write()
+  await wait(setQuota(store, 'data/', { bytes: 10_000 }))
+  await cluster.clock.advance(10_000)
+  expect(store.rules.quotas()).toEqual([
+    {
+      prefix: bytes('data/'),
+      bytes: 10_000,
+      writesPerSecond: 0,
+      usedBytes: versionBytes,
+      waitingWrites: 0,
+    },
+  ])
+  await write()
+  expect(store.rules.quotas()[0]?.usedBytes).toBe(2 * versionBytes)
+  expect(await listed()).toBe(2 * versionBytes)
+  await wait(store.compact({ revision: store.header().revision }))
+  expect(await listed()).toBe(versionBytes)
+  await write()
+  await cluster.clock.advance(10_000)
+  expect(store.rules.quotas()[0]?.usedBytes).toBe(2 * versionBytes)
+  expect(cluster.troubles).toEqual([])
+})
