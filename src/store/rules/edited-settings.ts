@@ -1,9 +1,6 @@
-import type { ByteString } from '../../base/encoding/bytes.js'
-import { ruleLimits } from '../../domain/rules/rule-limits.js'
-import type { SchemaCheck, StoredSetting } from '../../domain/rules/schema-checker.js'
-import { planWrite, readSettings, type WritePlan } from '../mvcc/index.js'
+import type { SchemaCheck } from '../../domain/rules/schema-checker.js'
+import { planWrite, readSettings, requireCheckable, type WritePlan } from '../mvcc/index.js'
 import type { Steps } from '../mvcc/steps.js'
-import { checkFailed } from './rule-errors.js'
 
 export interface PlannedChecks {
   readonly plan: WritePlan
@@ -26,19 +23,9 @@ export function* planChecks(
     const stored = yield* readSettings(reader, readable, prefix)
     const settings = stored.filter(({ key }) => !edits.has(key))
     for (const [key, value] of edits) if (value !== undefined) settings.push({ key, value })
-    requireWithinLimits(prefix, settings)
+    const bytes = settings.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+    requireCheckable(prefix, settings.length, bytes)
     checks.push({ prefix, schema, schemaDigest, settings })
   }
   return { plan, checks }
-}
-
-/** Once stored, more than this could not be read for the next check. */
-function requireWithinLimits(prefix: ByteString, settings: readonly StoredSetting[]): void {
-  const tooMuch = (what: string) =>
-    checkFailed(prefix, `it would have more than ${what}; use schemas for smaller prefixes`)
-  if (settings.length > ruleLimits.settings) throw tooMuch(`${ruleLimits.settings} settings`)
-  const bytes = settings.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
-  if (bytes > ruleLimits.settingsBytes) {
-    throw tooMuch(`${ruleLimits.settingsBytes / 1024 ** 2} MiB of settings`)
-  }
 }

@@ -1,7 +1,8 @@
-import { type ByteString, fromByteString } from '../../base/encoding/bytes.js'
-import { abridge, escapeControls, maxMessageBytes, quote } from '../../base/encoding/quoting.js'
+import type { ByteString } from '../../base/encoding/bytes.js'
+import { abridge, escapeControls, maxMessageBytes } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { SchemaVerdict } from '../../domain/rules/schema-checker.js'
+import { quotePrefix } from '../mvcc/index.js'
 
 const maxViolationBytes = 512
 /** Room for the counts that follow the listed violations. */
@@ -38,8 +39,8 @@ export function violationError(report: ViolationReport): MetastoreError {
   return new MetastoreError('schema-violation', start + parts.join('; '))
 }
 
-export function checkFailed(prefix: ByteString, problem: string): MetastoreError {
-  const message = `cannot check ${quotePrefix(prefix)} against its schema: ${problem}`
+export function noValidator(prefix: ByteString): MetastoreError {
+  const message = `cannot check ${quotePrefix(prefix)} against its schema: this member has no schema validator`
   return new MetastoreError('schema-check-failed', message)
 }
 
@@ -56,8 +57,4 @@ export function laneFull(prefix: ByteString): MetastoreError {
 
 export function schemaNotFound(prefix: ByteString): MetastoreError {
   return new MetastoreError('rule-not-found', `${quotePrefix(prefix)} has no schema`)
-}
-
-function quotePrefix(prefix: ByteString): string {
-  return quote(fromByteString(prefix).toString())
 }

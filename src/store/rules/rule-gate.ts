@@ -22,6 +22,7 @@ import {
   planWrite,
   type Rule,
   readSettings,
+  schemaBytesOf,
   singleKey,
 } from '../mvcc/index.js'
 import { rulesVersion } from '../mvcc/release.js'
@@ -29,7 +30,7 @@ import { checkScan } from '../proposal-rules/scan-limit.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { planChecks } from './edited-settings.js'
 import { Lanes } from './lanes.js'
-import { checkFailed, violationError } from './rule-errors.js'
+import { noValidator, violationError } from './rule-errors.js'
 import { Turns } from './turns.js'
 import { type QueuedWrite, WaitingRoom } from './waiting-room.js'
 import { WriteRates } from './write-rate.js'
@@ -233,7 +234,7 @@ export class RuleGate {
   async #check(check: SchemaCheck, options: WriteOptions, isStored: boolean): Promise<void> {
     const { checker, state } = this.#parts
     const { prefix } = check
-    if (checker === undefined) throw checkFailed(prefix, 'this member has no schema validator')
+    if (checker === undefined) throw noValidator(prefix)
     const verdict = await checker.check(check, options.signal)
     if (verdict.count === 0) return
     const mayRead = (key: ByteString | undefined) =>
@@ -259,8 +260,4 @@ export class RuleGate {
 
 function needsProposer({ schema, quota }: Rule): boolean {
   return schema !== undefined || (quota !== undefined && quota.writesPerSecond > 0)
-}
-
-export function schemaBytesOf({ files }: PrefixSchema): number {
-  return files.reduce((sum, { name, json }) => sum + Buffer.byteLength(name + json), 0)
 }

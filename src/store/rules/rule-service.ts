@@ -15,11 +15,10 @@ import {
   RuleSummary,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { type KeyRange, ruleRequestError } from '../mvcc/index.js'
+import { type KeyRange, ruleRequestError, schemaBytesOf } from '../mvcc/index.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
 import { schemaNotFound } from './rule-errors.js'
-import { schemaBytesOf } from './rule-gate.js'
 
 type RuleServiceParts = QuotaUsageParts &
   Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate'>

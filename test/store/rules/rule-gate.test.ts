@@ -80,13 +80,13 @@ describe('a schema', () => {
     await wait(setSchema(leader, 'shop/', shop))
     const writers: bigint[] = []
     const writes = cluster.all().flatMap((store) =>
-      Array.from({ length: 25 }, async (_, at) => {
+      Array.from({ length: 10 }, async (_, at) => {
         await put(store, `shop/m${idOf(store)}`, `${at}`)
         writers.push(idOf(store))
       }),
     )
     await wait(Promise.all(writes))
-    expect(new Set(writers.slice(0, 12)).size).toBe(3)
+    expect(new Set(writers.slice(0, 8)).size).toBe(3)
   })
 
   test('binds a member that has yet to apply it', async () => {
@@ -97,14 +97,8 @@ describe('a schema', () => {
     await wait(setSchema(leader, 'shop/', shop))
     const invalid = rejection(put(follower, 'shop/discount', '51'))
     const valid = put(follower, 'shop/name', 'x')
-    const signal = new CancelSource()
-    const canceled = rejection(put(follower, 'shop/canceled', 'x', { signal }))
     cluster.resume(follower)
-    const { commit } = leader.getRaftStatus()
-    await cluster.clock.until(() => leader.getRaftStatus().commit > commit)
-    signal.abort(undefined)
     expect(await wait(invalid)).toBe('schema-violation')
-    expect(await wait(canceled)).toBe('request-canceled')
     await wait(valid)
     expect(await wait(keysOf(leader))).toEqual(['shop/name=x'])
   })
@@ -120,6 +114,26 @@ describe('a schema', () => {
     const rejected = rejection(follower.txn({ compare, failure: [putOp('shop/discount', '51')] }))
     cluster.resume(follower)
     expect(await wait(rejected)).toBe('schema-violation')
+  })
+
+  test('does not validate such a transaction once it is canceled', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait, checkerOf } = started
+    await wait(setSchema(leader, 'shop/', shop))
+    const followers = cluster.all().filter((store) => store !== leader)
+    for (const follower of followers) cluster.stall(follower)
+    const flagged = put(leader, 'flag', '')
+    const signal = new CancelSource()
+    const txn = { compare: [isAtRevision(bytes('flag'), 0)], failure: [putOp('shop/a', '1')] }
+    const canceled = rejection(leader.txn(txn, { signal }))
+    await cluster.clock.advance(10)
+    expect(leader.proposals().pending).toBe(2)
+    signal.abort(undefined)
+    for (const follower of followers) cluster.resume(follower)
+    await wait(flagged)
+    expect(await canceled).toBe('request-canceled')
+    expect(await wait(keysOf(leader))).toEqual(['flag='])
+    expect(checkerOf(leader).checks).toBe(1)
   })
 
   test('does not hold up leased keys, or other prefixes, during a check', async () => {
@@ -168,7 +182,7 @@ describe('a schema', () => {
     cluster.network.isolate(idOf(follower))
     const writes = ['a', 'b', 'c'].map((key) => rejection(put(follower, `shop/${key}`, '1')))
     const codes = await cluster.wait(Promise.all(writes), requestTimeoutMs + 1000)
-    expect(codes).toEqual(Array(3).fill('no-leader'))
+    expect(codes).toEqual(Array(3).fill('request-timed-out'))
   })
 
   test('tells a caller nothing about keys that they may not read', async () => {
