@@ -47,7 +47,7 @@ export class RuleService implements StoreRules {
       summaries.push(
         RuleSummary.create({
           prefix: fromByteString(prefix),
-          schemaBytes: schema === undefined ? 0 : schemaBytesOf(schema),
+          schemaBytes: schemaBytesOf(schema),
           quota,
           usedBytes: withUsage && quota ? await this.#usage.current(prefix, options) : 0,
         }),
