@@ -543,6 +543,15 @@ groups:
         annotations:
           summary: The storage quota is nearly used up
           description: Delete keys and run `metastore compact now`, set `--early-compaction=on`, or raise `--quota-backend-bytes`. `metastore top` shows the largest prefixes.
+      - alert: MetastorePrefixQuota
+        expr: max by (job, namespace) (metastore_problem{problem="prefix-quota"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: prefix-quota
+        annotations:
+          summary: A prefix has reached or is close to its quota
+          description: "`metastore quota list` shows the usage. Raise the quota with `metastore quota set PREFIX --bytes SIZE`, or delete keys and run `metastore compact now`, which deletes the history of every prefix."
       - alert: MetastoreMemoryFull
         expr: max by (job, namespace) (metastore_problem{problem="memory-full"} == 1)
         for: 1m

@@ -8,6 +8,7 @@ const permissions =
   'A permission has `access` (`read`, `write` or `write-only`) and a `prefix`, or a `key` and `rangeEnd`'
 const snapshot =
   '`revision`, the numbers of `changes`, `leases`, `topics` and `records`, and `recordsPath`'
+const quota = '`prefix`, the limits `bytes` and `writesPerSecond`, and `usedBytes`'
 const topicSummary = '`name`, `id`, `partitionCount` and `replicationFactor`'
 const topic = 'as in [`topic describe`](#metastore-topic-describe)'
 const impaired = "the broker's `id` and `name`, `condition`, `file` and `reason`"
@@ -40,7 +41,7 @@ A rejection has \`prefixes\`, \`revision\`, \`reason\`, \`instances\`, \`undo\`,
   'cert renew': 'an array of objects with `path` and `expires`',
   'cert rotate': 'the `step`, the `files` to copy, and the `next` step',
   status: 'a [`ClusterStatus`](node-api.md#clusterstatus)',
-  top: `\`prefix\`, \`windowSeconds\`, \`total\`, \`prefixCount\`, \`prefixes\`, \`clients\` and \`missingMembers\`.
+  top: `\`prefix\`, \`windowSeconds\`, \`total\`, \`prefixCount\`, \`prefixes\`, \`clients\` and \`missingMembers\`, and any \`quotas\`, as in [\`quota list\`](#metastore-quota-list).
 A prefix has \`prefix\`, \`isKey\`, \`keys\`, \`bytes\`, \`historyVersions\` and \`historyBytes\`.
 A client has \`kind\`, \`name\`, \`address\`, \`requests\`, \`timeMs\`, \`receivedBytes\`, \`sentBytes\`, \`watches\` and its own \`prefixes\``,
   healthcheck: '`url` and `ready`, on success',
@@ -54,6 +55,13 @@ A client has \`kind\`, \`name\`, \`address\`, \`requests\`, \`timeMs\`, \`receiv
   'user passwd': '`name`',
   'auth enable': '`changed`',
   compact: '`changed`, and the `revision` compacted to',
+  'schema set': '`prefix`, and the names of the stored `files`',
+  'schema get': '`prefix` and `files`, root first, each with its `name` and `schema`',
+  'schema list': 'an array of objects with `prefix` and `bytes`',
+  'schema remove': '`prefix`',
+  'quota set': quota,
+  'quota list': `an array of objects with ${quota}`,
+  'quota remove': '`prefix`',
   recover: `the [\`action\`](recovery.md#outcomes), the \`source\` of a \`seed\` action, \`reason\`, \`done\`, \`setAside\`, \`obstacle\` if the prepared member cannot start, and the texts in \`givesUp\`, \`warnings\` and \`next\`.
 Each of the \`sources\` has \`kind\`, \`name\`, \`location\`, \`state\`, \`revision\`, \`lastWrite\` and \`problem\`.
 [\`losses\`](../operations/recover.md#read-the-plan) has \`revisions\`, \`records\` and \`unknown\`.

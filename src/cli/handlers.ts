@@ -15,6 +15,8 @@ const copy = async () => (await import('./commands/transfer/copy-command.js')).r
 const cert = () => import('./commands/setup/cert-command.js')
 const member = () => import('./commands/admin/member-command.js')
 const user = () => import('./commands/admin/user-command.js')
+const schema = () => import('./commands/rules/schema-command.js')
+const quota = () => import('./commands/rules/quota-command.js')
 const topic = async () => (await import('./commands/topics/topic-command.js')).runTopic
 
 const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } = {
@@ -54,6 +56,13 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   'user passwd': async () => (await user()).changePassword,
   'auth enable': async () => (await import('./commands/admin/auth-command.js')).enableAuth,
   compact: async () => (await import('./commands/admin/compact-command.js')).runCompact,
+  'schema set': async () => (await schema()).setSchema,
+  'schema get': async () => (await schema()).printSchema,
+  'schema list': async () => (await schema()).listSchemas,
+  'schema remove': async () => (await schema()).removeSchema,
+  'quota set': async () => (await quota()).setQuota,
+  'quota list': async () => (await quota()).listQuotas,
+  'quota remove': async () => (await quota()).removeQuota,
   'snapshot save': async () => (await import('./commands/backup/snapshot-save.js')).saveSnapshot,
   'snapshot status': async () =>
     (await import('./commands/backup/snapshot-command.js')).printStatus,

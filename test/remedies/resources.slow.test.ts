@@ -72,3 +72,19 @@ test.each(['level', 'memory'])('deleting and compacting ends disk-full (%s)', as
   const status = await fill(served, 'disk-full')
   await deleteAndCompact(served, remedyIn(status, 'free-disk'))
 })
+
+test('raising the quota, or deleting and compacting, ends prefix-quota', async () => {
+  await using served = await serveMember(anyPort)
+  await run(served, 'put kept safe')
+  await run(served, `put junk/1 ${'x'.repeat(9000)}`)
+  await run(served, 'quota set junk/ --bytes 10kB')
+  const remedy = remedyIn((await run(served, 'status')).printed, 'free-prefix-quota')
+  expect((await run(served, remedy.command('quota list'))).printed).toContain('92%')
+  const setTo = (SIZE: string) =>
+    run(served, remedy.command('quota set', { PREFIX: 'junk/', SIZE }))
+  await setTo('20kB')
+  expect(await run(served, 'status --check')).toMatchObject({ code: 0 })
+  await setTo('10kB')
+  expect(await run(served, 'status --check')).toMatchObject({ code: 1 })
+  await deleteAndCompact(served, remedy)
+})

@@ -173,6 +173,7 @@ const portable = [
   'src/domain/keys/client-keys.ts',
   'src/domain/keys/topic-names.ts',
   'src/domain/keys/reserved-prefix.ts',
+  'src/domain/rules/rule-limits.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/encoding/text-decoding.ts',
   'src/base/time/point-in-time.ts',

@@ -126,6 +126,9 @@ const storage = [
     'Writes are rejected at 100%. Always 0 without a quota.',
     `${gauge('etcd_mvcc_db_total_size_in_bytes')} / ${gauge('etcd_server_quota_backend_bytes')}`,
   ),
+  graph('Prefix quotas used', 'percentunit', 'Writes that add to a prefix are rejected at 100%.', {
+    '{{prefix}}': `max by (prefix) (${gauge('metastore_prefix_quota_used_bytes')} / ${gauge('metastore_prefix_quota_bytes')})`,
+  }),
   graph('Keys and history', 'short', 'History grows until it is compacted.', {
     keys: `max(${gauge('etcd_debugging_mvcc_keys_total')})`,
     'revisions of history': `max(${gauge('etcd_debugging_mvcc_current_revision')} - clamp_min(${gauge('etcd_debugging_mvcc_compact_revision')}, 0))`,

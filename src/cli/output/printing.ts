@@ -1,4 +1,5 @@
 import type { Writable } from 'node:stream'
+import { scaleBytes } from '../../base/encoding/byte-units.js'
 import { abridge, escapeControls } from '../../base/encoding/quoting.js'
 
 interface Output {
@@ -38,6 +39,11 @@ export function drained(output: Writable, signal?: AbortSignal): Promise<void> {
 /** Formats a count with its noun, such as `1 lease` or `2 leases`. */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+export function formatSize(bytes: number): string {
+  const { value, unit } = scaleBytes(bytes)
+  return `${value.toFixed(unit === 'B' ? 0 : 1)} ${unit}`
 }
 
 /** Returns lines with aligned columns. Cells are escaped, and empty ones shown as `-`. */

@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer'
-import { scaleBytes } from '../../base/encoding/byte-units.js'
 import { toByteString } from '../../base/encoding/bytes.js'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import { toHexId } from '../../base/ids.js'
@@ -11,40 +10,58 @@ import {
   PrefixSize,
 } from '../../wire/index.js'
 import { describeKey } from './diff-printing.js'
+import { formatSize } from './printing.js'
+import { type QuotaSummary, quotaCells, quotaHeadings, quotaJson } from './quota-printing.js'
 
 /** What `metastore top` shows. */
 export interface Top {
   readonly prefix: Buffer
   readonly sizes: GetPrefixSizesResponse
+  /** Undefined if the cluster could not list them, which takes a quorum. */
+  readonly quotas: readonly QuotaSummary[] | undefined
   readonly activity: GetClientActivityResponse
 }
 
 const columnWidth = 11
 
-/** Returns the two tables. Names come last, so that no name can shift or imitate a number. */
+/** Returns the tables. Names come last, so that no name can shift or imitate a number. */
 export function linesOfTop(top: Top): string[] {
-  return [...sizeLines(top), '', ...activityLines(top)]
+  const quotas = quotaLines(top)
+  return [
+    ...sizeLines(top),
+    '',
+    ...quotas,
+    ...(quotas.length > 0 ? [''] : []),
+    ...activityLines(top),
+  ]
 }
 
 /** Fits the tables and any warnings into `height` lines. */
 export function screenOfTop(top: Top, height: number, problem: string | undefined): string[] {
   const notes = [...(problem === undefined ? [] : [problem]), ...missingWarnings(top)]
   const [sizes, clients] = [sizeLines(top), activityLines(top)]
-  const room = height - notes.length - 1
+  const quotas = quotaLines(top).slice(0, Math.max(2, Math.floor(height / 4)))
+  if (quotas.length > 0) quotas.push('')
+  const room = height - notes.length - quotas.length - 1
   const sizeRoom = Math.max(Math.floor(room * 0.4), room - clients.length, 0)
-  return [...notes, ...sizes.slice(0, sizeRoom), '', ...clients].slice(0, height)
+  return [...notes, ...sizes.slice(0, sizeRoom), '', ...quotas, ...clients].slice(0, height)
 }
 
-export function missingWarnings({ activity }: Top): string[] {
-  return activity.missing.map(({ memberId, name }) => {
+export function missingWarnings({ activity, quotas }: Top): string[] {
+  const members = activity.missing.map(({ memberId, name }) => {
     const member = escapeControls(name) || toHexId(memberId)
     return `warning: member ${member} did not respond, so its clients are missing`
   })
+  if (quotas !== undefined) return members
+  return [...members, 'warning: any quotas are missing, because listing them needs a quorum']
 }
 
 function sizeLines({ prefix, sizes: { total, children, childCount } }: Top): string[] {
   const lineOf = (size: PrefixSize, name: string) =>
-    row([size.keys, sizeOf(size.bytes), size.historyVersions, sizeOf(size.historyBytes)], name)
+    row(
+      [size.keys, formatSize(size.bytes), size.historyVersions, formatSize(size.historyBytes)],
+      name,
+    )
   const more = childCount - children.length
   return [
     row(['KEYS', 'SIZE', 'VERSIONS', 'HISTORY'], 'PREFIX'),
@@ -54,11 +71,17 @@ function sizeLines({ prefix, sizes: { total, children, childCount } }: Top): str
   ]
 }
 
+function quotaLines({ quotas = [] }: Top): string[] {
+  if (quotas.length === 0) return []
+  const rows = quotas.map((each) => row(quotaCells(each), nameOf(each.prefix)))
+  return [row(quotaHeadings, 'PREFIX WITH A QUOTA'), ...rows]
+}
+
 function activityLines({ prefix, activity: { total, clients, windowSeconds } }: Top): string[] {
   const lineOf = (activity: Activity | undefined, name: string) => {
     const { requests, timeMicros, receivedBytes, sentBytes, watches } =
       activity ?? Activity.create()
-    return row([requests, timeOf(timeMicros), sizeOf(receivedBytes + sentBytes), watches], name)
+    return row([requests, timeOf(timeMicros), formatSize(receivedBytes + sentBytes), watches], name)
   }
   return [
     row(['REQUESTS', 'TIME', 'TRAFFIC', 'WATCHES'], `CLIENT (last ${windowSeconds} s)`),
@@ -89,17 +112,12 @@ function clientNameOf({ kind, name, address }: ClientActivity): string {
   return escapeControls(`${kind} ${name}${isNamed && address !== '' ? ` from ${address}` : ''}`)
 }
 
-function sizeOf(bytes: number): string {
-  const { value, unit } = scaleBytes(bytes)
-  return `${value.toFixed(unit === 'B' ? 0 : 1)} ${unit}`
-}
-
 function timeOf(micros: number): string {
   return micros < 1e6 ? `${(micros / 1e3).toFixed(1)} ms` : `${(micros / 1e6).toFixed(1)} s`
 }
 
 /** Returns what `--json` prints. */
-export function jsonOfTop({ prefix, sizes, activity }: Top): Record<string, unknown> {
+export function jsonOfTop({ prefix, sizes, quotas, activity }: Top): Record<string, unknown> {
   const sizeFields = ({ keys, bytes, historyVersions, historyBytes } = PrefixSize.create()) => ({
     keys,
     bytes,
@@ -120,6 +138,7 @@ export function jsonOfTop({ prefix, sizes, activity }: Top): Record<string, unkn
       isKey: child.isKey,
       ...sizeFields(child),
     })),
+    ...(quotas?.length && { quotas: quotas.map(quotaJson) }),
     clients: activity.clients.map(({ kind, name, address, total, prefixes }) => ({
       kind,
       name,

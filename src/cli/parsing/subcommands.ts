@@ -16,6 +16,7 @@ import { copyCommands } from './copy-definitions.js'
 import { flag, withChoices } from './flag.js'
 import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
+import { ruleCommands } from './rule-definitions.js'
 import { runDefinition } from './run-definition.js'
 import { serverFlags } from './server-flags.js'
 import { setupCommands } from './setup-definitions.js'
@@ -318,7 +319,11 @@ export const commandSections = [
     commands: setupCommands,
   },
   { title: 'Cluster', summary: 'Check health and load', commands: [status, top, healthcheck] },
-  { title: 'Admin', summary: 'Manage members, users and history', commands: adminCommands },
+  {
+    title: 'Admin',
+    summary: 'Manage members, users, history and prefix rules',
+    commands: [...adminCommands, ...ruleCommands],
+  },
   {
     title: 'Backup',
     summary: 'Save, restore or copy a cluster',

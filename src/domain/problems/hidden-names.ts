@@ -1,5 +1,6 @@
 // Every user may read the status, so the member that serves it removes the names that the caller may not list.
 
+import type { ByteString } from '../../base/encoding/byte-string.js'
 import { namesShownBy, type ReportedProblem } from './kinds.js'
 
 /** Who reads the status. */
@@ -7,6 +8,8 @@ export interface Reader {
   readonly user: string | undefined
   readonly mayListTopics: boolean
   readonly mayListUsers: boolean
+  /** Whether the reader may read every key under the prefix. */
+  readonly mayReadPrefix: (prefix: ByteString) => boolean
 }
 
 /** Problems that differed only in a hidden name become one. */
@@ -21,7 +24,8 @@ export function withoutHiddenNames(
     const detail = each.fields?.maskedDetail || each.title
     if (shown.has(detail)) return []
     shown.add(detail)
-    return { ...each, detail, fields: each.fields && { ...each.fields, user: '' } }
+    const fields = each.fields && { ...each.fields, user: '', prefixBase64: '' }
+    return { ...each, detail, fields }
   })
 }
 
@@ -31,6 +35,8 @@ function mayRead(reader: Reader, { id, fields }: ReportedProblem): boolean {
       return reader.mayListTopics
     case 'users':
       return reader.mayListUsers || (Boolean(fields?.user) && fields?.user === reader.user)
+    case 'prefixes':
+      return reader.mayReadPrefix(atob(fields?.prefixBase64 ?? ''))
     case undefined:
       // A later release can add a kind with names.
       return !fields?.maskedDetail || reader.mayListUsers

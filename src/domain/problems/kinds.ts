@@ -40,6 +40,7 @@ export interface ProblemFields {
   readonly maskedDetail: string
   readonly user: string
   readonly awaited: readonly string[]
+  readonly prefixBase64: string
 }
 
 /** A problem as members exchange it, possibly of a kind or severity that this release lacks. */
@@ -57,14 +58,15 @@ export function problem(id: Exclude<ProblemId, NamingId>, detail: string): Probl
   return { id, severity, title, detail, remedy }
 }
 
-/** A problem whose `detail` names topics or a user. */
+/** A problem whose `detail` names topics, a user or a prefix. */
 export function namingProblem(
   id: NamingId,
   detail: string,
   fields: Pick<ProblemFields, 'maskedDetail'> & Partial<ProblemFields>,
 ): Problem {
   const { severity, title, remedy } = problemKinds[id]
-  return { id, severity, title, detail, remedy, fields: { user: '', awaited: [], ...fields } }
+  const defaults = { user: '', awaited: [], prefixBase64: '' }
+  return { id, severity, title, detail, remedy, fields: { ...defaults, ...fields } }
 }
 
 export function namesShownBy(id: string): ProblemKind['names'] {

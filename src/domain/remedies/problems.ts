@@ -200,6 +200,15 @@ export const problemRemedies = {
     text: ([compact, top]) =>
       `Delete keys and run \`${compact}\`, set \`--early-compaction=on\`, or raise \`--quota-backend-bytes\`. \`${top}\` shows the largest prefixes.`,
   }),
+  'free-prefix-quota': destructive({
+    commands: () => [
+      'metastore quota list',
+      'metastore quota set PREFIX --bytes SIZE',
+      'metastore compact now',
+    ],
+    text: ([list, raise, compact]) =>
+      `\`${list}\` shows the usage. Raise the quota with \`${raise}\`, or delete keys and run \`${compact}\`, which deletes the history of every prefix.`,
+  }),
   'free-disk': destructive({
     commands: () => ['metastore compact now'],
     text: ([compact]) =>

@@ -4,6 +4,7 @@ import { asProgram } from '../../base/caller.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
 import { namingProblem, type Problem, problem } from '../../domain/problems/kinds.js'
+import { prefixQuotaProblems } from '../../domain/problems/prefix-quotas.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
@@ -25,6 +26,7 @@ export function storeProblems(
     ...waitProblems(name, store.gate),
     ...(initialAuth ? authProblems(store) : []),
     ...memoryProblems(name, store.memoryStatus()),
+    ...prefixQuotaProblems(store.rules.quotas()),
   ]
 }
 

@@ -25,6 +25,11 @@ export class CallError extends Error {
     return this.code === 7
   }
 
+  /** Whether a write would leave its prefix invalid under a stored schema. */
+  get violatesSchema(): boolean {
+    return this.code === 3 && this.message.startsWith('the settings would not match the schema')
+  }
+
   /** Whether the revision is compacted, or in the future. */
   get isOutOfRange(): boolean {
     return this.code === 11

@@ -53,6 +53,11 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
         language={language}
         onChange={mayEdit ? draft.change : undefined}
       />
+      {draft.violation !== undefined && (
+        <p class="violation" role="alert">
+          <strong>Not saved:</strong> {draft.violation}
+        </p>
+      )}
       {mayEdit && (
         <div class="actions">
           <ReasonField reason={reason} label={isNew ? 'Reason' : 'Reason for saving or deleting'} />

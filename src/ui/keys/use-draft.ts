@@ -2,6 +2,7 @@ import { useLayoutEffect, useMemo, useState } from 'preact/hooks'
 import { type Bytes, bytesOf, textOf } from '../base/bytes.js'
 import type { Question } from '../base/confirmation.js'
 import { useSurroundings } from '../base/hooks.js'
+import { CallError } from '../base/server.js'
 import { useLeaveGuard } from '../base/unsaved.js'
 import type { Reason } from '../history/reason.js'
 import { isLeaseGone, type Version, writeKey } from './key-store.js'
@@ -27,12 +28,17 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
   const current = useMemo(() => textOf(latest.value), [latest.value])
   const [draft, setDraft] = useState<{ readonly text: string; readonly seen: Version }>()
   const [isSaving, setIsSaving] = useState(false)
+  const [violation, setViolation] = useState<string>()
   const seen = draft?.seen ?? latest
   const isGone = latest.modRevision === '0' && seen.modRevision !== '0'
   const isEdited = draft !== undefined && (isSaving || isGone || draft.text !== current)
   const text = draft?.text ?? current
+  const discard = () => {
+    setDraft(undefined)
+    setViolation(undefined)
+  }
   useLayoutEffect(() => {
-    if (draft !== undefined && !isEdited) setDraft(undefined)
+    if (draft !== undefined && !isEdited) discard()
   }, [draft, isEdited])
   useLeaveGuard(name, isEdited)
 
@@ -52,12 +58,14 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
   }
   const save = async () => {
     setIsSaving(true)
+    setViolation(undefined)
     try {
       const { questionAbout } = await import('./syntax.js')
       const question = questionAbout(textOf((isGone ? seen : latest).value) ?? '', text ?? '')
       if (question === undefined || (await confirm(question))) await write(seen.lease)
     } catch (error) {
-      tell(`Save failed: ${(error as Error).message}`)
+      if (error instanceof CallError && error.violatesSchema) setViolation(error.message)
+      else tell(`Save failed: ${(error as Error).message}`)
       onWritten(undefined)
     }
     setIsSaving(false)
@@ -68,11 +76,13 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
     text,
     isEdited,
     isGone,
+    /** Why the schema rejected the last save. It stays while the user corrects the value. */
+    violation,
     wasLeased: seen.lease !== '0',
     /** While saving, a newer version may be this draft's own. */
     isOvertaken: isEdited && !isSaving && seen.modRevision !== latest.modRevision,
     change: (typed: string) => setDraft((last) => ({ text: typed, seen: last?.seen ?? latest })),
-    discard: () => setDraft(undefined),
+    discard,
     /** Replaces the latest version that the user was shown. */
     save: () => isSaving || save(),
   }

@@ -46,6 +46,20 @@ export interface ClientActivity {
   }[]
 }
 
+/** A limit of 0 means unlimited. */
+export interface Quota {
+  readonly prefix: Bytes
+  readonly bytes: number
+  readonly usedBytes: number
+  readonly writesPerSecond: number
+}
+
+interface RuleSummary {
+  readonly prefix?: string
+  readonly quota?: { readonly bytes?: string; readonly writes_per_second?: string }
+  readonly used_bytes?: string
+}
+
 const limit = 20
 /** Each level costs a request. */
 const maxSkippedLevels = 8
@@ -73,6 +87,23 @@ export function readClients(
   signal: AbortSignal,
 ): Promise<ClientActivity> {
   return server.call('metastore/top/clients', { prefix: toBase64(prefix), order, limit }, signal)
+}
+
+/** Returns the quotas of the prefixes that the user may read. */
+export async function readQuotas(server: Server): Promise<Quota[]> {
+  const { rules = [] } = await server.call<{ rules?: RuleSummary[] }>('metastore/rules/list', {
+    with_usage: true,
+  })
+  return rules.flatMap(({ prefix, quota, used_bytes }) =>
+    quota === undefined
+      ? []
+      : {
+          prefix: fromBase64(prefix),
+          bytes: sum(quota.bytes),
+          usedBytes: sum(used_bytes),
+          writesPerSecond: sum(quota.writes_per_second),
+        },
+  )
 }
 
 /** Adds up 64-bit fields, which are omitted when 0. */

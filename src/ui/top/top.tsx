@@ -2,6 +2,7 @@ import type { Bytes } from '../base/bytes.js'
 import { linkToKey } from '../base/route.js'
 import { Clients } from './clients.js'
 import { Prefixes, shownPrefix } from './prefixes.js'
+import { Quotas } from './quotas.js'
 
 /** Shows what fills the store and who loads the cluster, like `metastore top`. */
 export function Top({ prefix = '' }: { readonly prefix: Bytes | undefined }) {
@@ -12,6 +13,7 @@ export function Top({ prefix = '' }: { readonly prefix: Bytes | undefined }) {
         {prefix !== '' && <Ancestors prefix={prefix} />}
       </header>
       <Prefixes prefix={prefix} />
+      <Quotas prefix={prefix} />
       <Clients prefix={prefix} />
     </>
   )

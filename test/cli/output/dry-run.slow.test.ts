@@ -31,7 +31,7 @@ async function run(line: string, { endpoints } = server) {
 
 async function state() {
   const reads = ['get a/ --prefix --json', 'topic list', 'topic describe t', 'topic read t']
-  reads.push('member list', 'user list', 'get a/1 --rev 2')
+  reads.push('member list', 'user list', 'get a/1 --rev 2', 'schema list', 'quota list')
   const files = readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'hex')])
   return [files, await Promise.all(reads.map((line) => run(line)))]
 }
@@ -40,6 +40,8 @@ beforeAll(async () => {
   server = await createMetastore({ name: 'a' })
   source = await createMetastore()
   writeFileSync(join(folder, 'in.json'), '{"1":"other"}')
+  writeFileSync(join(folder, 'any.json'), '{}')
+  writeFileSync(join(folder, 'strict.json'), '{"required":["9"]}')
   const lines = [
     'put a/1 x',
     'put a/2 x',
@@ -48,6 +50,8 @@ beforeAll(async () => {
     'topic append t first',
     'user add u --read a/ --cert-only',
     'export a/ --output ~/same.json',
+    'schema set r/ ~/any.json',
+    'quota set r/ --bytes 1MB',
   ]
   for (const line of lines) expect((await run(line)).code).toBe(0)
   for (const line of ['put a/2 y', 'put a/3 y']) await run(line, source)
@@ -87,6 +91,10 @@ const previews = [
   ['user passwd u', 'would change the password'],
   ['auth enable', 'enable authentication'],
   ['compact 3', 'would delete the history before revision 3'],
+  ['schema set a/ ~/any.json', 'would set the schema of "a/"'],
+  ['schema remove r/', 'would remove the schema of "r/"'],
+  ['quota set a/ --writes 1/s', 'would set the quota of "a/" to unlimited bytes and 1 write per'],
+  ['quota remove r/', 'would remove the quota of "r/"'],
 ] as const
 
 const failures = [
@@ -109,6 +117,9 @@ const failures = [
   ['accept no-quorum', 'cannot be accepted'],
   ['mirror', '--overwrite replaces them'],
   ['member remove a', 'is the only voter'],
+  ['schema set a/ ~/strict.json', '"a/9" is required'],
+  ['schema remove a/', '"a/" has no schema'],
+  ['quota remove a/', '"a/" has no quota'],
   ['compact 1000', 'future revision'],
 ] as const
 
@@ -141,7 +152,7 @@ test('every other command only reads', () => {
   // init and cert touch no cluster and no data.
   const others = names.filter((name) => !isTested(name) && !/^(init|cert)\b/.test(name))
   expect(others.join(', ')).toBe(
-    'get, ls, watch, history, diff, run, instances, status, top, healthcheck, member list, user list, snapshot status, snapshot list, ' +
+    'get, ls, watch, history, diff, run, instances, status, top, healthcheck, member list, user list, schema get, schema list, quota list, snapshot status, snapshot list, ' +
       'topic list, topic describe, topic read, topic reassignments, topic consumers, topic quorum, completion, help, version',
   )
 })

@@ -74,6 +74,7 @@ function readerOf({ auth, gate }: Store, call: CallerOptions): Reader {
     user: call.caller.user,
     mayListTopics: has({ access: 'read', keys }),
     mayListUsers: has('root'),
+    mayReadPrefix: (start) => has({ access: 'read', keys: { start, end: prefixEnd(start) } }),
   }
 }
 

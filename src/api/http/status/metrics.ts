@@ -13,6 +13,7 @@ import { type MemberStatuses, reportedSizes, statusNumbers } from '../../grpc/in
 import type { MemberBackups } from '../member-backups.js'
 import type { Responder } from '../transport/exchange.js'
 import { certificateExpiries, problemSampler } from './problem-metrics.js'
+import { quotaGauges, quotaSamples } from './quota-metrics.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
 
 export interface MetricsSources {
@@ -29,6 +30,7 @@ export interface MetricsSources {
     | 'operations'
     | 'keyCount'
     | 'compactedRevision'
+    | 'rules'
   >
   readonly versions: { readonly api: string }
   readonly calls: Pick<CallStarter, 'methods'>
@@ -201,6 +203,9 @@ export class MetricsEndpoint {
     gauge('etcd_server_quota_backend_bytes', 'Storage quota in bytes, or +Inf if unlimited.', () =>
       storage().quotaBytes > 0 ? storage().quotaBytes : Number.POSITIVE_INFINITY,
     )
+    for (const each of quotaGauges) {
+      gauge(each.name, each.help, () => quotaSamples(store.rules.quotas(), each))
+    }
     gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', () => store.keyCount)
     gauge(
       'etcd_debugging_mvcc_compact_revision',

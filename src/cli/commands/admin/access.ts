@@ -3,9 +3,9 @@
 import { prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
-import { advise } from '../../../domain/remedies/advise.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { dataField } from '../../output/key-output.js'
+import { openPrefixError } from '../shared/prefix-guards.js'
 import { topicAdvice, topicOf } from './topic-access.js'
 
 interface AccessFlags {
@@ -36,13 +36,7 @@ export function checkPrefixes(flags: AccessFlags & { force: boolean; all: boolea
     if (advice !== undefined) {
       throw configurationError(`user add: the prefix ${quote(prefix)} covers no topic; ${advice}`)
     }
-    const problem = prefix.endsWith('*')
-      ? 'is not a pattern'
-      : `also covers keys such as ${quote(`${prefix}-other/key`)}`
-    const meant = quote(prefix.replace(/\/?\**$/, '/'))
-    throw configurationError(
-      `user add: the prefix ${quote(prefix)} ${problem}; ${advise('correct-prefix', { prefix: meant })}`,
-    )
+    throw openPrefixError('user add', prefix)
   }
 }
 

@@ -6,17 +6,17 @@ import {
   MetastoreError,
   messageOf,
 } from '../../../base/errors/errors.js'
-import { pause, systemClock } from '../../../base/time/clock.js'
-import type { RemoteStore } from '../../../client/index.js'
+import { pause, systemClock, withDeadline } from '../../../base/time/clock.js'
+import { listRules, type RemoteStore } from '../../../client/index.js'
 import { AdminService } from '../../../wire/generated/services.js'
 import {
   ActivityOrder,
   type GetClientActivityRequest,
   type GetPrefixSizesRequest,
-  type GetPrefixSizesResponse,
   SizeOrder,
 } from '../../../wire/index.js'
 import { drained, printLine, printProblem } from '../../output/printing.js'
+import { type QuotaSummary, quotasOf } from '../../output/quota-printing.js'
 import {
   jsonOfTop,
   linesOfTop,
@@ -34,6 +34,8 @@ const refreshMs = 2000
 const sizesRefreshMs = 10_000
 /** The most lone folders, such as `/` and `/registry/`, to descend through. */
 const maxDescents = 4
+/** The rest of `top` works without a quorum, so it does not wait long for one. */
+const quorumWaitMs = 2000
 const defaultTimeoutMs = 30_000
 
 /** The order of the prefixes and of the clients for each value of `--sort`. */
@@ -91,10 +93,10 @@ async function refresh(store: RemoteStore, query: Query, process: CommandProcess
   while (!signal.aborted) {
     let problem: string | undefined
     try {
-      const sizes = systemClock.nowMs() - sizedMs < sizesRefreshMs ? top?.sizes : undefined
+      const known = systemClock.nowMs() - sizedMs < sizesRefreshMs ? top : undefined
       const isFirst = top === undefined
-      top = await readTop(store, query, signal, sizes)
-      if (sizes === undefined) sizedMs = systemClock.nowMs()
+      top = await readTop(store, query, signal, known)
+      if (known === undefined) sizedMs = systemClock.nowMs()
       // Scrolls what the terminal shows into its scrollback instead of overwriting it.
       if (isFirst) stdout.write('\n'.repeat(stdout.rows || 0))
     } catch (error) {
@@ -113,7 +115,7 @@ async function readTop(
   store: RemoteStore,
   query: Query,
   signal?: AbortSignal,
-  knownSizes?: GetPrefixSizesResponse,
+  known?: Pick<Top, 'sizes' | 'quotas'>,
 ): Promise<Top> {
   const options = { signal, repeatable: true, isRead: true, needsLeader: false }
   const readSizes = async () => {
@@ -133,14 +135,38 @@ async function readTop(
     return sizes
   }
   try {
-    const [sizes, activity] = await Promise.all([
-      knownSizes ?? readSizes(),
+    const [sizes, quotas, activity] = await Promise.all([
+      known?.sizes ?? readSizes(),
+      known ? known.quotas : readQuotas(store, query.sizes.prefix, signal),
       store.call(AdminService.getClientActivity, query.activity, options),
     ])
-    return { prefix: query.sizes.prefix, sizes, activity }
+    return { prefix: query.sizes.prefix, sizes, quotas, activity }
   } catch (error) {
     if (!hasCode(error, 'unimplemented')) throw error
     const message = 'the server does not support top: it requires metastore, not etcd'
     throw new MetastoreError(error.code, message, { cause: error })
+  }
+}
+
+/** Returns the quotas that contain `prefix` or lie under it, fullest first, or undefined without a quorum. */
+async function readQuotas(
+  store: RemoteStore,
+  prefix: Buffer,
+  signal: AbortSignal | undefined,
+): Promise<QuotaSummary[] | undefined> {
+  const overlaps = ({ prefix: other }: QuotaSummary) =>
+    other.subarray(0, prefix.length).equals(prefix.subarray(0, other.length))
+  const share = ({ quota, usedBytes }: QuotaSummary) => quota.bytes && usedBytes / quota.bytes
+  const timeoutError = () => new MetastoreError('no-leader')
+  const deadline = { clock: systemClock, timeoutMs: quorumWaitMs, signal, timeoutError }
+  try {
+    // Measuring the usage can take longer than the deadline.
+    const rules = await withDeadline(deadline, (signal) => listRules(store, {}, { signal }))
+    if (!quotasOf(rules).some(overlaps)) return []
+    const quotas = quotasOf(await listRules(store, { withUsage: true }, { signal }))
+    return quotas.filter(overlaps).toSorted((one, other) => share(other) - share(one))
+  } catch (error) {
+    if (!isTemporaryError(error)) throw error
+    return undefined
   }
 }

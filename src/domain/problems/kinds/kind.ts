@@ -7,8 +7,8 @@ export interface ProblemKind {
   readonly scope: 'cluster' | 'member'
   /** Whether a restart, an election or a rolling upgrade normally causes it for a while. */
   readonly isTransient?: true
-  /** Set if the detail names topics or users, which only those who may list them get to see. */
-  readonly names?: 'topics' | 'users'
+  /** Set if the detail names topics, users or prefixes, which only those who may list them get to see. */
+  readonly names?: 'topics' | 'users' | 'prefixes'
   readonly title: string
   /** Plain text, with commands and flags in backticks. */
   readonly remedy: string

@@ -40,6 +40,13 @@ export const resourceKinds = {
     title: 'The storage quota is nearly used up',
     remedy: freeQuota,
   },
+  'prefix-quota': {
+    severity: 'warning',
+    scope: 'cluster',
+    names: 'prefixes',
+    title: 'A prefix has reached or is close to its quota',
+    remedy: advise('free-prefix-quota'),
+  },
   'memory-full': {
     severity: 'critical',
     scope: 'cluster',

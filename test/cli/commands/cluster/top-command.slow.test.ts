@@ -62,6 +62,13 @@ test('top covers the gRPC and JSON clients of all members, and names a missing o
     err: expect.stringContaining(`${name} did not respond`),
   })
   expect(out).toMatch(/^ +10 .* {4}jobs\/large\/$/m)
+
+  await cluster.kill(cluster.members[1]?.name ?? '')
+  expect(await run(first, 'top')).toEqual({
+    code: 0,
+    out: expect.stringContaining('jobs/large/'),
+    err: expect.stringContaining('any quotas are missing'),
+  })
 })
 
 test('top needs root, names users, and escapes their text', async () => {

@@ -1,0 +1,108 @@
+import { toByteString } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
+import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { changeRule, getSchema, listRules } from '../../../client/index.js'
+import { folderOf } from '../../../transfer/keys/prefix-rule.js'
+import { describeKey } from '../../output/diff-printing.js'
+import { printPreview } from '../../output/dry-run.js'
+import { dataField } from '../../output/key-output.js'
+import { counted, formatSize, formatTable, printProblem } from '../../output/printing.js'
+import { printResult } from '../../output/result.js'
+import { reasonOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { CommandProcess } from '../../serve/serve.js'
+import { withStore } from '../shared/client-flags.js'
+import { rejectUnsetLevel } from '../shared/prefix-guards.js'
+
+/** Runs `metastore schema set`. */
+export async function setSchema(
+  command: Subcommand<'schema set'>,
+  process: CommandProcess,
+): Promise<void> {
+  const name = folderOf(command.operands[0] ?? '')
+  if (!name.endsWith('/')) {
+    throw configurationError(`schema set: the prefix ${quote(name)} must end with "/"`)
+  }
+  rejectUnsetLevel(command, name)
+  const [prefix, reason] = [Buffer.from(name), reasonOf(command)]
+  // The other commands do not need the validator.
+  const { bundleSchemaFile } = await import('../../../schema/index.js')
+  const warn = (text: string) => printProblem(process.stderr, `warning: ${text}`)
+  const files = [...(await bundleSchemaFile(command.operands[1] ?? '', warn)).files]
+  const subject = `the schema of ${quote(name)}`
+  const fields = { prefix: name, files: files.map((file) => file.name) }
+  await withStore(command, process, async (store) => {
+    if (command.flags['dry-run']) {
+      const { checkStoredSettings } = await import('./stored-settings.js')
+      await checkStoredSettings(store, name, { files })
+      return printPreview({ action: `set ${subject}`, fields }, command, process)
+    }
+    await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch(listViolations)
+    return printResult([`Set ${subject}`], fields, command, process)
+  })
+}
+
+/** Puts each violation on its own line. Separators within quotes belong to a key or a pattern. */
+function listViolations(error: unknown): never {
+  if (!hasCode(error, 'schema-violation')) throw error
+  const [, heading, list = ''] = /^([^"]*"(?:\\.|[^"\\])*":) (.*)$/s.exec(error.message) ?? []
+  if (heading === undefined) throw error
+  const violations = list.matchAll(/((?:"(?:\\.|[^"\\])*"|(?!; ).)+)(?:; )?/gs)
+  const lines = [heading, ...violations.map(([, violation]) => `  ${violation}`)]
+  throw new MetastoreError(error.code, lines.join('\n'), { cause: error })
+}
+
+/** Runs `metastore schema get`. */
+export function printSchema(
+  command: Subcommand<'schema get'>,
+  process: CommandProcess,
+): Promise<void> {
+  const name = folderOf(command.operands[0] ?? '')
+  return withStore(command, process, async (store) => {
+    const stored = await getSchema(store, Buffer.from(name))
+    const files = stored.files.map(({ name, json }) => ({ name, schema: JSON.parse(json) }))
+    const lines = JSON.stringify(files[0]?.schema, undefined, 2).split('\n')
+    await printResult(lines, { prefix: name, files }, command, process)
+    if (files.length > 1 && !command.flags.json) {
+      const others = counted(files.length - 1, 'other file')
+      printProblem(process.stderr, `the schema refers to ${others}; --json prints all of them`)
+    }
+  })
+}
+
+/** Runs `metastore schema list`. */
+export function listSchemas(
+  command: Subcommand<'schema list'>,
+  process: CommandProcess,
+): Promise<void> {
+  return withStore(command, process, async (store) => {
+    const rules = (await listRules(store)).filter(({ schemaBytes }) => schemaBytes > 0)
+    const rows = rules.map((each) => [
+      describeKey(toByteString(each.prefix)),
+      formatSize(each.schemaBytes),
+    ])
+    const json = rules.map((each) => ({
+      ...dataField('prefix', each.prefix),
+      bytes: each.schemaBytes,
+    }))
+    await printResult(formatTable([['PREFIX', 'SIZE'], ...rows]), json, command, process)
+  })
+}
+
+/** Runs `metastore schema remove`. */
+export function removeSchema(
+  command: Subcommand<'schema remove'>,
+  process: CommandProcess,
+): Promise<void> {
+  const name = folderOf(command.operands[0] ?? '')
+  const [prefix, reason] = [Buffer.from(name), reasonOf(command)]
+  const [subject, fields] = [`the schema of ${quote(name)}`, { prefix: name }]
+  return withStore(command, process, async (store) => {
+    if (command.flags['dry-run']) {
+      await getSchema(store, prefix)
+      return printPreview({ action: `remove ${subject}`, fields }, command, process)
+    }
+    await changeRule(store, { prefix, removeSchema: true }, { reason })
+    return printResult([`Removed ${subject}`], fields, command, process)
+  })
+}

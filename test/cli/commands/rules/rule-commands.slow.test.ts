@@ -1,0 +1,175 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { type HttpMember, serveHttp } from '../../../api/http/http-member.js'
+import { bytes } from '../../../support/requests.js'
+import { runLine } from '../../../support/run-command.js'
+import { type TemporaryFolder, temporaryFolder } from '../../../support/temporary-folder.js'
+import { turnOnAuth } from '../../../support/users.js'
+
+let served: HttpMember
+let folder: TemporaryFolder
+
+beforeEach(async () => {
+  served = await serveHttp()
+  folder = await temporaryFolder('rules')
+})
+
+afterEach(async () => {
+  await served[Symbol.asyncDispose]()
+  await folder.remove()
+})
+
+/** `~` is the temporary folder. */
+function run(line: string) {
+  const words = line.split(' ').map((word) => word.replace('~', folder.path))
+  return runLine(words, { ETCDCTL_ENDPOINTS: served.url })
+}
+const json = async (line: string) => JSON.parse((await run(`${line} --json`)).out)
+const save = (name: string, text: string) => writeFileSync(join(folder.path, name), text)
+const failure = (code: number, text: string) => ({
+  code,
+  out: '',
+  err: expect.stringContaining(text),
+})
+
+test('a schema is set with its files, printed, listed and removed', async () => {
+  save('shop.yaml', 'properties: { discount: { $ref: percent.json } }')
+  save('percent.json', '{"maximum":50}')
+  expect(await run('schema set shop ~/shop.yaml')).toEqual({
+    code: 0,
+    out: 'Set the schema of "shop/"\n',
+    err: '',
+  })
+  await run('quota set data/ --writes 5')
+  expect(await run('put shop/discount 500')).toEqual(failure(1, '"shop/discount" must be <= 50'))
+
+  const root = { properties: { discount: { $ref: 'percent.json' } } }
+  const { out, err } = await run('schema get shop')
+  expect([JSON.parse(out), err]).toEqual([root, expect.stringContaining('1 other file')])
+  expect((await json('schema get shop/')).files).toEqual([
+    { name: 'shop.yaml', schema: root },
+    { name: 'percent.json', schema: { maximum: 50 } },
+  ])
+  expect((await run('schema list')).out).toMatch(/^PREFIX +SIZE\nshop\/ +\d+ B\n$/)
+  expect(await json('schema list')).toEqual([{ prefix: 'shop/', bytes: expect.any(Number) }])
+
+  expect(await json('schema remove shop')).toEqual({ prefix: 'shop/' })
+  expect((await run('put shop/discount 500')).code).toBe(0)
+  expect(await run('schema get shop/')).toEqual(failure(1, '"shop/" has no schema'))
+})
+
+test.each(['', ' --dry-run'])('schema set%s prints one violation per line', async (flag) => {
+  const { store } = served.member
+  const additionalProperties = { type: 'string', pattern: '^a; b$' }
+  save('s.json', JSON.stringify({ required: ['name'], additionalProperties }))
+  await store.put({ key: bytes('shop/x"; y'), value: bytes('hunter2') })
+  const { id: lease } = await store.leaseGrant({ ttl: 600 })
+  await store.put({ key: bytes('shop/lock'), value: bytes('holder'), lease })
+  const { code, err } = await run(`schema set shop/ ~/s.json${flag}`)
+  const [heading, ...lines] = err.replaceAll('metastore: ', '').trimEnd().split('\n')
+  expect([code, heading]).toEqual([1, 'the stored settings do not match the schema of "shop/":'])
+  expect(lines.toSorted()).toEqual([
+    '  "shop/name" is required',
+    '  "shop/x\\"; y" must match pattern "^a; b$"',
+  ])
+  expect(await json('schema list')).toEqual([])
+})
+
+test('a dry run stops reading at the limit of a check', async () => {
+  save('s.json', '{}')
+  const value = Buffer.alloc(2 ** 20, 'x')
+  for (let at = 0; at < 8; at++) await served.member.store.put({ key: bytes(`a/${at}`), value })
+  expect(await run('schema set a/ ~/s.json --dry-run')).toEqual(failure(1, 'cannot check "a/"'))
+})
+
+test('a quota is set, replaced, listed and removed', async () => {
+  await run(`put data/k ${'x'.repeat(250)}`)
+  expect(await run('quota set data/ --bytes 1KiB --writes 200/s')).toEqual({
+    code: 0,
+    out: 'Set the quota of "data/" to 1.0 KiB and 200 writes per second (512 B used)\n',
+    err: '',
+  })
+  await run('quota set jobs --force --writes 5')
+  expect((await run('quota list')).out.split('\n')).toEqual([
+    'PREFIX  USED   QUOTA    PERCENT  WRITES',
+    'data/   512 B  1.0 KiB  50%      200/s',
+    'jobs    -      -        -        5/s',
+    '',
+  ])
+  const { err } = await run('quota set data/ --bytes 500')
+  expect(err).toContain('removed the limit --writes 200/s')
+  expect(err).toContain('already at its quota')
+  expect(await json('quota list')).toEqual([
+    { prefix: 'data/', bytes: 500, usedBytes: 512 },
+    { prefix: 'jobs', writesPerSecond: 5 },
+  ])
+  expect(await run('put data/k 1')).toEqual(failure(1, 'the quota of "data/" is exceeded'))
+  expect((await run('quota remove data/')).out).toBe('Removed the quota of "data/"\n')
+  expect((await run('put data/k 1')).code).toBe(0)
+})
+
+test('a doubtful prefix or file changes nothing', async () => {
+  save('s.json', '{}')
+  for (const [line, code, text] of [
+    ['quota set data --bytes 1MB', 2, 'also covers keys such as "data-other/key"'],
+    ['quota set data/* --bytes 1MB', 2, 'is not a pattern'],
+    ['quota set / --bytes 1MB', 2, 'unset variable'],
+    ['quota set __metastore/ --bytes 1MB', 1, 'invalid rule'],
+    ['schema set shop// ~/s.json', 2, 'unset variable'],
+    ['schema set shop: ~/s.json', 2, 'must end with "/"'],
+    ['schema set shop/ ~/missing.json', expect.any(Number), 'missing.json'],
+  ] as const) {
+    expect(await run(line), line).toEqual(failure(code, text))
+  }
+  expect([await json('schema list'), await json('quota list')]).toEqual([[], []])
+  expect((await run('quota set / --all --bytes 1MB')).code).toBe(0)
+})
+
+test('top and the metrics show the usage', async () => {
+  expect(await json('top')).not.toHaveProperty('quotas')
+  expect((await run('top')).out).not.toContain('QUOTA')
+  await run(`put data/k ${'x'.repeat(250)}`)
+  await run('quota set a"\n/ --writes 5')
+  await run('quota set data/ --bytes 1KiB')
+  const setQuota = { bytes: 0, writesPerSecond: 7 }
+  await served.member.store.rules.change({ prefix: Buffer.of(0xff, 0x2f), setQuota })
+  const data = { prefix: 'data/', bytes: 1024, usedBytes: 512 }
+  expect((await json('top')).quotas).toMatchObject([data, {}, { prefixBase64: '/y8=' }])
+  for (const prefix of ['da', 'data/deep/']) {
+    expect((await json(`top ${prefix}`)).quotas).toEqual([data])
+  }
+  expect((await run('top')).out).toMatch(/^ +512 B +1.0 KiB +50% +- {2}data\/$/m)
+  expect((await served.get('/metrics')).text.match(/^metastore_prefix_.*/gm)).toEqual([
+    'metastore_prefix_quota_bytes{prefix="data/"} 1024',
+    'metastore_prefix_quota_used_bytes{prefix="data/"} 512',
+    'metastore_prefix_quota_writes_per_second{prefix="a\\"\\n/"} 5',
+    'metastore_prefix_quota_writes_per_second{prefix="0xff2f"} 7',
+    'metastore_prefix_waiting_writes{prefix="a\\"\\n/"} 0',
+    'metastore_prefix_waiting_writes{prefix="0xff2f"} 0',
+  ])
+})
+
+test('status warns about full prefixes, and names only those that the user may read', async () => {
+  for (const prefix of ['ann/', 'secret/']) {
+    await run(`put ${prefix}k 1`)
+    await run(`quota set ${prefix} --bytes 280`)
+  }
+  await turnOnAuth(served.member.store)
+  expect(await run('quota remove ann/ --user ann:hers')).toEqual(failure(1, 'permission denied'))
+  const details = async (user: string) => {
+    const { healthy, findings } = await json(`status --user ${user}`)
+    expect(healthy).toBe(true)
+    return findings.filter(({ id }) => id === 'prefix-quota').map(({ detail }) => detail)
+  }
+  const low = (subject: string) => `${subject} uses at least 90% of its quota`
+  expect(await details('root:secret')).toEqual([low('"ann/"'), low('"secret/"')])
+  expect(await details('ann:hers')).toEqual([low('"ann/"'), low('a prefix that you may not read')])
+
+  const login = await served.post('/v3/auth/authenticate', { name: 'ann', password: 'hers' })
+  const authorization = JSON.parse(login.text).token
+  const { text } = await served.post('/v3/metastore/cluster/status', {}, { authorization })
+  expect(text).toContain(btoa('ann/'))
+  expect(text).not.toContain(btoa('secret/'))
+  expect(text).not.toContain('secret/')
+})
