@@ -11,7 +11,7 @@ const send = (message: WorkerMessage): void => port.postMessage(message)
 const checker = inlineChecker()
 
 port.on('message', (request: SchemaCheck) => {
-  send({ kind: 'started' })
+  send({ kind: 'started', cpu: process.threadCpuUsage() })
   checker.check(request).then(
     (verdict) => send({ kind: 'verdict', verdict }),
     ({ code, message }: MetastoreError) => send({ kind: 'error', code, message }),

@@ -1,17 +1,21 @@
 import { Worker } from 'node:worker_threads'
+import { type CancelSignal, CancelSource } from '../base/async/cancel-signal.js'
 import type { ErrorCode } from '../base/errors/error-catalogue.js'
 import { MetastoreError } from '../base/errors/errors.js'
-import type { Clock, Timer } from '../base/time/clock.js'
+import { type Clock, pause } from '../base/time/clock.js'
 import { schemaCheckMs } from '../domain/rules/rule-limits.js'
 import type { SchemaCheck, SchemaVerdict } from '../domain/rules/schema-checker.js'
 import { checkFailure } from './check-failure.js'
 
 /** For each `SchemaCheck` that it is sent, a worker sends `started` and then the outcome. */
 export type WorkerMessage =
-  | { readonly kind: 'started' }
+  | { readonly kind: 'started'; readonly cpu: NodeJS.CpuUsage }
   | { readonly kind: 'verdict'; readonly verdict: SchemaVerdict }
   | { readonly kind: 'error'; readonly code: ErrorCode; readonly message: string }
 
+/** `schemaCheckMs` is CPU time, so that a busy machine does not reject valid writes. This is not. */
+const maxElapsedMs = 3 * schemaCheckMs
+const minPollMs = 50
 const heapMebibytes = 256
 const resourceLimits = {
   maxOldGenerationSizeMb: heapMebibytes,
@@ -48,20 +52,19 @@ export class CheckThread {
   /** Stops the thread if the check exceeds its time, which does not include loading the script. */
   async check(request: SchemaCheck): Promise<SchemaVerdict> {
     const { promise, resolve, reject } = Promise.withResolvers<SchemaVerdict>()
-    let timer: Timer | undefined
-    const tooSlow = `the check took more than ${schemaCheckMs / 1000} s; simplify the schema's patterns`
+    const settled = new CancelSource()
     this.#onFailure = (problem) => reject(checkFailure(request, problem))
     this.#onMessage = (message) => {
       if (message.kind === 'verdict') resolve(message.verdict)
       else if (message.kind === 'error') reject(new MetastoreError(message.code, message.message))
-      else timer = this.#clock.schedule(schemaCheckMs, () => this.#fail(tooSlow))
+      else void this.#limitTime(message.cpu, settled)
     }
     try {
       this.#worker.ref()
       this.#worker.postMessage(request)
       return await promise
     } finally {
-      timer?.cancel()
+      settled.abort(undefined)
       // Releases the request.
       this.#onMessage = this.#onFailure = () => {}
       if (!this.#isStopped) this.#worker.unref()
@@ -72,6 +75,19 @@ export class CheckThread {
   async stop(): Promise<void> {
     this.#isStopped = true
     await this.#worker.terminate()
+  }
+
+  async #limitTime(start: NodeJS.CpuUsage, settled: CancelSignal): Promise<void> {
+    const deadlineMs = this.#clock.nowMs() + maxElapsedMs
+    for (let leftMs = schemaCheckMs; leftMs > 0;) {
+      await pause(this.#clock, Math.max(leftMs, minPollMs), settled)
+      if (settled.aborted) return
+      // It fails only if the thread has exited, which rejects the check.
+      const { user, system } = await this.#worker.cpuUsage(start).catch(() => start)
+      if (settled.aborted) return
+      leftMs = Math.min(schemaCheckMs - (user + system) / 1000, deadlineMs - this.#clock.nowMs())
+    }
+    this.#fail(`the check took more than ${schemaCheckMs / 1000} s; simplify the schema's patterns`)
   }
 
   #fail(problem: string): void {

@@ -46,7 +46,8 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     strict: false,
     allErrors: true,
     ownProperties: true,
-    code: { regExp: Object.assign(lenientRegExp, { code: 'RegExp' }) },
+    // Optimizing the generated code takes longer than it saves.
+    code: { optimize: false, regExp: Object.assign(lenientRegExp, { code: 'RegExp' }) },
     loadSchema: (uri) => files.referenced(uri),
     logger: { log() {}, error() {}, warn: (text) => warnings.add(String(text)) },
   }

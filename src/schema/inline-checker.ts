@@ -31,7 +31,7 @@ export function inlineChecker(): SchemaChecker {
       try {
         const { violations, count } = findViolations(validate, request.prefix, request.settings)
         // Ajv's messages repeat patterns and other text of the schema.
-        const listed = violations.map(({ key, message }) => ({ key, message: printable(message) }))
+        const listed = violations.map((each) => ({ ...each, message: printable(each.message) }))
         return { violations: listed, count }
       } catch (error) {
         throw checkFailure(request, printable(messageOf(error)))

@@ -17,28 +17,28 @@ import {
 
 export interface CheckedEntry extends StoredSetting {
   /** Undefined for a key that is only in the store. */
-  readonly line?: number
-}
-
-interface Finding extends Violation {
-  /** The entry that the message names, or the first one in the folder that it names. */
-  readonly entry: CheckedEntry | undefined
-}
-
-interface Findings extends SchemaVerdict {
-  readonly violations: readonly Finding[]
+  readonly line?: number | undefined
 }
 
 const maxListed = 20
 
-/** Returns one line per problem, which starts with the key's place in the file or the store. */
 export function schemaProblems(
   validate: ValidateFunction,
   prefix: ByteString,
   entries: readonly CheckedEntry[],
 ): string[] {
-  const { violations, count } = findViolations(validate, prefix, entries)
-  const lines = violations.map(({ entry, message }) => (entry ? placeOf(entry) : '') + message)
+  return problemLines(findViolations(validate, prefix, entries), entries)
+}
+
+/** Returns one line per violation, which starts with the key's place in the file or the store. */
+export function problemLines(
+  { violations, count }: SchemaVerdict,
+  entries: readonly CheckedEntry[],
+): string[] {
+  const lines = violations.map(({ foundAt, message }) => {
+    const entry = entries.findLast(({ key }) => key === foundAt)
+    return (entry ? placeOf(entry) : '') + message
+  })
   return count > lines.length ? [...lines, `and ${count - lines.length} more`] : lines
 }
 
@@ -47,7 +47,7 @@ export function findViolations(
   validate: ValidateFunction,
   importPrefix: ByteString,
   entries: readonly CheckedEntry[],
-): Findings {
+): SchemaVerdict {
   // An export of `app` holds the folder `app/`.
   const isFolder =
     /[^/]$/.test(importPrefix) && entries.every(({ key }) => key.startsWith(`${importPrefix}/`))
@@ -57,7 +57,7 @@ export function findViolations(
     const { key, value } = entry
     if (isFolderMarker(key, value) || !isTransferred(key, prefix)) continue
     if (!isUtf8(fromByteString(key))) {
-      return only({ key, entry, message: `${quote(key)} is not valid UTF-8` })
+      return only({ key, foundAt: key, message: `${quote(key)} is not valid UTF-8` })
     }
     leaves.set(textOf(key.slice(prefix.length)), entry)
   }
@@ -67,7 +67,7 @@ export function findViolations(
   if (problems.length > 0) {
     const [first = '', ...others] = problems.flatMap(({ keys }) => keys)
     const key = others.length === 0 ? leaves.get(first)?.key : undefined
-    return only({ key, entry: undefined, message: describeProblems(problems, textOf(prefix)) })
+    return only({ key, message: describeProblems(problems, textOf(prefix)) })
   }
   if (validate(toObject(tree))) return { violations: [], count: 0 }
   // These only say that the errors before them occurred.
@@ -79,7 +79,7 @@ export function findViolations(
   return { violations, count: violations.length + errors.length - listed.length }
 }
 
-function only(violation: Finding): Findings {
+function only(violation: Violation): SchemaVerdict {
   return { violations: [violation], count: 1 }
 }
 
@@ -87,7 +87,7 @@ function describe(
   error: ErrorObject,
   prefix: string,
   leaves: ReadonlyMap<string, CheckedEntry>,
-): Finding {
+): Violation {
   const { missingProperty, additionalProperty, unevaluatedProperty, allowedValues } = error.params
   const unwanted = additionalProperty ?? unevaluatedProperty
   const child = missingProperty ?? unwanted ?? error.propertyName
@@ -115,14 +115,14 @@ function describe(
     ) {
       rule += ' (an integer beyond 2^53 is read as a string)'
     }
-    return { key: leaf.key, entry: leaf, message: `${quote(prefix + key)}${inner} ${rule}` }
+    return { key: leaf.key, foundAt: leaf.key, message: `${quote(prefix + key)}${inner} ${rule}` }
   }
   const path = names.join('/')
   const below = [...leaves].filter(([key]) => key.startsWith(`${path}/`)).map(([, leaf]) => leaf)
   const first = below.find(({ line }) => line !== undefined) ?? below[0]
   // Any other message names a folder, or also the key that requires this one.
   const key = error.keyword === 'required' ? fromText(prefix + path) : undefined
-  return { key, entry: first, message: `${quote(prefix + path)} ${rule}` }
+  return { key, foundAt: first?.key, message: `${quote(prefix + path)} ${rule}` }
 }
 
 function placeOf({ line }: CheckedEntry): string {

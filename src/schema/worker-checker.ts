@@ -1,6 +1,7 @@
 import { abortable, type CancelSignal } from '../base/async/cancel-signal.js'
+import { packagePath } from '../base/disk/package-files.js'
 import { MetastoreError } from '../base/errors/errors.js'
-import type { Clock, Timer } from '../base/time/clock.js'
+import { type Clock, systemClock, type Timer } from '../base/time/clock.js'
 import type { SchemaCheck, SchemaChecker, SchemaVerdict } from '../domain/rules/schema-checker.js'
 import { CheckThread } from './check-thread.js'
 
@@ -11,8 +12,18 @@ interface Job extends PromiseWithResolvers<SchemaVerdict> {
   readonly request: SchemaCheck
 }
 
-/** Checks in worker threads, so that a slow pattern cannot block the event loop. */
-export class WorkerChecker implements SchemaChecker {
+/**
+ * Checks in worker threads, so that a slow pattern cannot block the event loop. They start on demand.
+ * @param script The path of the compiled `schema-worker.ts`.
+ */
+export function workerChecker(
+  clock: Clock = systemClock,
+  script: string = packagePath('dist', 'schema-worker.js'),
+): SchemaChecker {
+  return new WorkerChecker(script, clock)
+}
+
+class WorkerChecker implements SchemaChecker {
   readonly #script: string
   readonly #clock: Clock
   /** In order of arrival. */
@@ -22,7 +33,6 @@ export class WorkerChecker implements SchemaChecker {
   readonly #idle = new Map<CheckThread, Timer>()
   #isClosed = false
 
-  /** @param script The path of the compiled `schema-worker.ts`. Threads start on demand. */
   constructor(script: string, clock: Clock) {
     this.#script = script
     this.#clock = clock

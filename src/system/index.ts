@@ -1,10 +1,9 @@
-import { packagePath } from '../base/disk/package-files.js'
 import { SystemRandom } from '../base/random.js'
 import { systemClock } from '../base/time/clock.js'
 import { nextTurn, setImmediate } from '../base/time/timers.js'
 import { extras } from '../extras/index.js'
 import type { FullEnvironment } from '../member/extras.js'
-import { WorkerChecker } from '../schema/worker-checker.js'
+import { workerChecker } from '../schema/worker-checker.js'
 import { systemDisk } from './disk.js'
 import { heapBytes } from './heap.js'
 import { memoryBytes } from './memory-limit.js'
@@ -35,7 +34,7 @@ export const system: Pick<
   heapBytes: heapBytes(),
   memoryBytes,
   extras,
-  openSchemaChecker: () => new WorkerChecker(packagePath('dist', 'schema-worker.js'), systemClock),
+  openSchemaChecker: workerChecker,
   openAuditOutput: async (options) =>
     (await import('./logs/audit-file.js')).AuditFile.open(options),
 }

@@ -321,6 +321,7 @@ describe('the source tree', () => {
       'ws',
       '@peculiar/x509',
       'node:http',
+      'ajv',
     ]
     const loaded = packagesLoadedBy('src/cli/serve/serve.ts')
     expect(loaded).toContain('pino')

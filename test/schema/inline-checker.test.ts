@@ -1,0 +1,87 @@
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { inlineChecker } from '../../src/schema/index.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { checkOf } from './checks.js'
+
+const $schema = 'http://json-schema.org/draft-07/schema#'
+const checker = inlineChecker()
+const named = async (...args: Parameters<typeof checkOf>) =>
+  (await checker.check(checkOf(...args))).violations.map(({ key, message }) => [key, message])
+
+test('a violation has a key only if its message names no other', async () => {
+  const schema = {
+    $schema,
+    required: ['é'],
+    dependencies: { n: ['partner'] },
+    properties: { n: { maximum: 50 }, folder: false, json: { required: ['inner'] } },
+  }
+  expect(await named(schema, { n: '500', 'folder/a': '1', json: '{}' })).toEqual([
+    ['p/\xc3\xa9', '"p/é" is required'],
+    [undefined, '"p/partner" is required by "n"'],
+    ['p/n', '"p/n" must be <= 50'],
+    [undefined, '"p/folder" is not allowed'],
+    ['p/json', '"p/json" at "/inner" is required'],
+  ])
+  expect(await named(true, { a: '1', 'a/b': '1' })).toEqual([
+    [undefined, expect.stringContaining('"p/a", "p/a/b"')],
+  ])
+  expect(await named(true, { 'a//b': '1' })).toEqual([['p/a//b', expect.stringContaining('empty')]])
+  expect(await named(true, { '\xff': '1' })).toEqual([['p/\xff', expect.stringContaining('UTF-8')]])
+})
+
+test('lists 20 violations, counts all, and escapes the text of the schema', async () => {
+  const values = Object.fromEntries(Array.from({ length: 25 }, (_, n) => [n, 'text']))
+  const schema = { $schema, additionalProperties: { pattern: '\x1b\n' } }
+  const { violations, count } = await checker.check(checkOf(schema, values))
+  expect([violations.length, count]).toEqual([20, 25])
+  expect(violations[0].message).toBe('"p/0" must match pattern "\\u001b\\n"')
+})
+
+test.each([
+  ['{', 'not valid JSON'],
+  ['[]', 'must be an object'],
+  [{ $schema, required: true }, 'invalid JSON Schema'],
+  [{ $schema, $ref: '#' }, 'leads back to itself'],
+  [{ $schema, $ref: 'other.json' }, '$ref other.json: the file is not part of the schema'],
+  [{ $schema, $ref: '../s.json' }, 'not part of the schema'],
+  [{ $schema, $ref: 'https://schemas.invalid/a.json' }, 'never downloaded'],
+])('%j is an invalid rule', async (schema, message) => {
+  await expect(named(schema)).rejects.toMatchObject({
+    code: 'invalid-rule',
+    message: expect.stringContaining(message),
+  })
+})
+
+test('a stored schema reads no file', async () => {
+  await using folder = await temporaryFolder('schema')
+  const path = join(folder.path, 'other.json')
+  await writeFile(path, '{}')
+  const { href, pathname } = pathToFileURL(path)
+  for (const schema of [
+    { $ref: href },
+    { $ref: pathname },
+    { $id: `${href}.root`, $ref: 'other.json' },
+  ]) {
+    await expect(named({ $schema, ...schema })).rejects.toMatchObject({ code: 'invalid-rule' })
+  }
+})
+
+test('a value that overflows the stack fails the check', async () => {
+  const deep = '['.repeat(50_000) + ']'.repeat(50_000)
+  const schema = { $schema, items: { $ref: '#' }, additionalProperties: { $ref: '#' } }
+  await expect(named(schema, { deep })).rejects.toMatchObject({ code: 'schema-check-failed' })
+})
+
+test('keeps the 32 most recently used schemas', async () => {
+  const checker = inlineChecker()
+  const use = (digest: number, schema: unknown) =>
+    checker.check({ ...checkOf(schema), schemaDigest: `${digest}` })
+  for (let digest = 0; digest < 32; digest++) await use(digest, { $schema })
+  await use(0, 'not compiled again')
+  await use(32, { $schema })
+  await use(0, 'not compiled again')
+  await expect(use(1, 'compiled again')).rejects.toThrow('not valid JSON')
+})

@@ -1,0 +1,51 @@
+import { resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { bundleSchemaFile, inlineChecker } from '../../src/schema/index.js'
+import { checkOf } from './checks.js'
+
+const $schema = 'http://json-schema.org/draft-07/schema#'
+
+function bundle(files: Record<string, object | string>) {
+  const read = async (path: string) => {
+    const [, content] = Object.entries(files).find(([name]) => resolve(name) === path)
+    return Buffer.from(typeof content === 'string' ? content : JSON.stringify(content))
+  }
+  return bundleSchemaFile(Object.keys(files)[0], () => {}, read)
+}
+
+test.each([
+  ['b c%.yml', 'b%20c%25.yml', 'x/app/b c%.yml', 's #1.json'],
+  ['shared/é.yml', '../shared/é.yml', 'x/shared/é.yml', 'app/s #1.json'],
+  ['app/b.yml', '../app/b.yml', 'x/app/b.yml', 'app/s #1.json'],
+])('stores a referenced file as %s', async (name, $ref, path, root) => {
+  const schema = await bundle({
+    'x/app/s #1.json': { $schema, properties: { a: { $ref } } },
+    [path]: 'type: integer',
+    'x/unused.json': {},
+  })
+  expect(schema.files).toEqual([
+    { name: root, json: expect.stringContaining($schema) },
+    { name, json: '{"type":"integer"}' },
+  ])
+  const { violations } = await inlineChecker().check({ ...checkOf(true, { a: 'x' }), schema })
+  expect(violations).toMatchObject([{ message: '"p/a" must be integer' }])
+})
+
+test('finds files by their $id', async () => {
+  const $id = 'https://schemas.invalid/v1/s.json'
+  const { files } = await bundle({
+    's.json': { $schema, $id, allOf: [{ $ref: 'b.json' }] },
+    'b.json': {},
+  })
+  expect(files.map(({ name }) => name)).toEqual(['s.json', 'b.json'])
+})
+
+test('rejects what a server could not store', async () => {
+  const $ref = pathToFileURL('b.json').href
+  await expect(bundle({ 's.json': { $schema, $ref }, 'b.json': {} })).rejects.toThrow(
+    /^schema s.json: .* relative path/,
+  )
+  const description = 'x'.repeat(256 * 1024)
+  await expect(bundle({ 's.json': { $schema, description } })).rejects.toThrow('limited to 256 KiB')
+})

@@ -1,0 +1,78 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
+import { workerChecker } from '../../src/schema/worker-checker.js'
+import { FakeClock } from '../support/fake-clock.js'
+import { checkOf } from './checks.js'
+
+const slow = (prefix: string) =>
+  checkOf({ additionalProperties: { pattern: '^(a+)+$' } }, { a: `${'a'.repeat(80)}!` }, prefix)
+const quick = (prefix: string) => checkOf({ required: ['a'] }, {}, prefix)
+
+function start(script?: string) {
+  const clock = new FakeClock()
+  const checker = workerChecker(clock, script)
+  onTestFinished(() => checker.close())
+  /** Resolves with the number of violations, or the error. */
+  const check = (...args: Parameters<typeof checker.check>) =>
+    checker.check(...args).then(
+      ({ count }) => count,
+      (error) => error,
+    )
+  const untilTimers = (count: number) => expect.poll(() => clock.timerCount).toBe(count)
+  return { clock, checker, check, untilTimers }
+}
+
+test('passes on verdicts and errors, and stops an idle thread after 60 s', async () => {
+  const { clock, check } = start()
+  expect(await check(quick('p/'))).toBe(1)
+  expect(await check(checkOf('{'))).toMatchObject({ code: 'invalid-rule' })
+  await clock.advance(59_999)
+  expect(clock.timerCount).toBe(1)
+  await clock.advance(1)
+  expect(clock.timerCount).toBe(0)
+  expect(await check(quick('p/'))).toBe(1)
+})
+
+test('a slow pattern fails after 6 s at most, and holds one thread even if its callers leave', async () => {
+  const { clock, check, untilTimers } = start()
+  const [first, waiting] = [new CancelSource(), new CancelSource()]
+  const abandoned = [check(slow('p/'), first), check(slow('p/'), waiting)]
+  await untilTimers(1)
+  first.abort('left')
+  waiting.abort('left')
+  expect(await Promise.all(abandoned)).toEqual(['left', 'left'])
+  const next = check(slow('p/'))
+  expect(await check(quick('other/'))).toBe(1)
+  await expect
+    .poll(() => clock.advance(6000).then(() => Promise.race([next, undefined])))
+    .toMatchObject({
+      code: 'schema-check-failed',
+      message: `cannot check "p/" against its schema: the check took more than 2 s; simplify the schema's patterns`,
+    })
+  expect(await check(quick('p/'))).toBe(1)
+})
+
+test('a thread that got little CPU time in 2 s may continue', async () => {
+  const { clock, check, untilTimers } = start()
+  const outcome = check(slow('p/'))
+  await untilTimers(1)
+  await clock.advance(2000)
+  await untilTimers(1)
+  expect(await Promise.race([outcome, 'running'])).toBe('running')
+})
+
+test('runs two checks at a time, and closing rejects all', async () => {
+  const { clock, checker, check, untilTimers } = start()
+  const checks = [check(slow('a/')), check(slow('b/')), check(quick('c/'))]
+  await untilTimers(2)
+  await checker.close()
+  for (const each of [...checks, check(quick('d/'))]) {
+    expect(await each).toMatchObject({ code: 'server-stopped' })
+  }
+  expect(clock.timerCount).toBe(0)
+})
+
+test('a missing script fails the check', async () => {
+  const { check } = start('/nonexistent/schema-worker.js')
+  expect((await check(quick('p/'))).message).toContain('MODULE_NOT_FOUND')
+})
