@@ -130,6 +130,8 @@ function kindOf(error: unknown): FailureKind {
   if (hasCode(error, 'no-space')) return 'no-space'
   const isRejected =
     hasCode(error, 'reserved-key', 'too-many-requests', 'user-name-empty') ||
-    hasCode(error, 'not-capable', 'unimplemented')
+    hasCode(error, 'not-capable', 'unimplemented') ||
+    hasCode(error, 'schema-violation', 'schema-check-failed', 'schema-conflict') ||
+    hasCode(error, 'prefix-quota-exceeded', 'prefix-queue-full')
   return isRejected ? 'rejected' : 'unknown'
 }

@@ -94,7 +94,10 @@ export const transferCommands = [
         '--expand',
         'Escape the quoted text of a .env file, for services that expand references',
       ),
-      flag('--schema <file>', 'JSON Schema that the prefix must match after the import'),
+      flag(
+        '--schema <file>',
+        'JSON Schema that the prefix must match after the import, besides any stored one',
+      ),
       flag('--no-atomic', 'Change or delete keys in several revisions if one cannot hold them all'),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       flag(

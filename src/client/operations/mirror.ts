@@ -474,7 +474,9 @@ export class Mirror {
     const { destination } = this.#options
     // Safe to retry, because the mirror is the only writer.
     const txn = (success: readonly RequestOp[]) =>
-      this.#retry(() => destination.txn({ success }, { signal: this.#halted, repeatable: true }))
+      this.#retry(() =>
+        destination.txn({ success }, { signal: this.#halted, repeatable: true }),
+      ).catch(explainViolation)
     return this.#destinationCheck.write(
       operations,
       async () => {
@@ -518,6 +520,15 @@ export class Mirror {
     this.#lastProgress = progress
     this.#options.onProgress(progress)
   }
+}
+
+/** A copy in several transactions can violate a schema that the source's keys match. */
+function explainViolation(error: unknown): never {
+  if (!hasCode(error, 'schema-violation')) throw error
+  const advice =
+    'remove that schema from the destination (metastore schema remove), and mirror again with --overwrite'
+  const message = `the destination rejected a write: ${error.message}; ${advice}`
+  throw new MetastoreError(error.code, message, { cause: error })
 }
 
 /** The put names the source's lease, which {@link MirrorLeases} replaces. */

@@ -2,6 +2,26 @@ import { describe, expect, test } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { start } from './scripted-mirror.js'
 
+test.each(['copying', 'following'])('stops at a schema violation while %s', async (phase) => {
+  let writes = 0
+  const reject = (destination) => {
+    destination.txn = async () => {
+      writes++
+      throw new MetastoreError('schema-violation', '"a/2" is not allowed')
+    }
+  }
+  const { source, destination, clock, ended } = await start((_, destination) => {
+    if (phase === 'copying') reject(destination)
+  })
+  reject(destination)
+  source.write({ 'a/2': 'x' })
+  await clock.advance(10_000)
+  expect((await ended).message).toMatch(
+    /^the destination rejected a write: "a\/2" is not allowed; remove/,
+  )
+  expect(writes).toBe(1)
+})
+
 describe('the status', () => {
   test('is not zero while the source is cut off, and a reconnect copies nothing again', async () => {
     const { source, destination, clock, log, expectCaughtUp, copies } = await start()

@@ -21,7 +21,11 @@ export async function applyImport(
   const result = await applyPlan(transferStoreOf(store, options.reason), plan, options)
   if (result.isComplete) return result.revision
   const { error, applied, inDoubt } = result
-  let outcome = `${inDoubt > 0 ? 'at least ' : ''}${applied} of ${plan.changes.length} changes were applied; run the import again to finish`
+  // Each batch must leave valid settings, so the same one would be rejected again.
+  const advice = hasCode(error, 'schema-violation')
+    ? 'import the rest in smaller files that each leave valid settings'
+    : 'run the import again to finish'
+  let outcome = `${inDoubt > 0 ? 'at least ' : ''}${applied} of ${plan.changes.length} changes were applied; ${advice}`
   if (applied + inDoubt === 0) outcome = 'nothing was imported'
   else if (options.atomicLimits)
     outcome = 'either all changes were applied or none; run the import again'

@@ -1,12 +1,13 @@
 import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
+import { fromByteString } from '../../../base/encoding/bytes.js'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { type RangeStore, readPrefix, transferStoreOf } from '../../../client/stored-entries.js'
 import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
 import { advise } from '../../../domain/remedies/advise.js'
-import { type CheckedEntry, schemaProblems } from '../../../schema/schema-check.js'
+import { schemaProblems } from '../../../schema/schema-check.js'
 import {
   concernsImport,
   defaultTransactionLimits,
@@ -49,6 +50,7 @@ import { stopSignal, withStore } from '../shared/client-flags.js'
 import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
 import { ImportWait } from './import-wait.js'
+import { findMismatch } from './stored-schemas.js'
 
 const formats = Object.keys(formatNames).join('|')
 const hints = {
@@ -173,7 +175,15 @@ class ImportRun {
     if (plan.forced && !this.#flags.force) this.#warn(`warning: ${plan.forced}${hints.force}`)
     if (plan.skipped.length > 0) this.#warn(`skipped ${countClientKeys(plan.skipped, counted)}`)
     const kept = schema ? keptEntries(current, plan) : []
-    if (schema) this.#validate(schema, file.prefix ?? '', [...kept, ...importedEntries(file, plan)])
+    if (schema) {
+      const entries = [...kept, ...importedEntries(file, plan)]
+      rejectProblems(file, 'the schema', schemaProblems(schema, file.prefix ?? '', entries))
+    }
+    const mismatch = await findMismatch(store, file, plan)
+    if (mismatch) {
+      const name = `the schema of ${quote(fromByteString(mismatch.prefix).toString())}`
+      rejectProblems(file, name, mismatch.problems)
+    }
     const { changes } = plan
     const warnings = await importWarnings(changes, {
       prefix: file.prefix,
@@ -242,21 +252,6 @@ class ImportRun {
     return undefined
   }
 
-  #validate(
-    schema: ValidateFunction,
-    prefix: string,
-    entries: readonly (CheckedEntry & Partial<FileEntry>)[],
-  ): void {
-    const problems = schemaProblems(schema, prefix, entries)
-    if (problems.length === 0) return
-    const isUntyped = entries.some(({ comparedBy }) => comparedBy === 'text')
-    if (isUntyped && problems.some((text) => /^line .* must be string$/.test(text))) {
-      problems.push('the file has no types, so 123 is a number; add --typed to store only strings')
-    }
-    const lines = ['the result would not match the schema', ...problems, 'nothing was imported']
-    throw new ImportError(lines.join('\n'))
-  }
-
   async #print(plan: ImportPlan, written: number | undefined, wait?: object): Promise<void> {
     const { stdout } = this.#process
     const { changes } = plan
@@ -321,6 +316,16 @@ async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): 
     throw new ImportError(messageOf(error))
   }
   return Buffer.concat(chunks)
+}
+
+function rejectProblems(file: ImportFile, schemaName: string, problems: readonly string[]): void {
+  if (problems.length === 0) return
+  const lines = [`the result would not match ${schemaName}`, ...problems]
+  const isUntyped = file.entries.some(({ comparedBy }) => comparedBy === 'text')
+  if (isUntyped && problems.some((text) => /^line .* must be string$/.test(text))) {
+    lines.push('the file has no types, so 123 is a number; add --typed to store only strings')
+  }
+  throw new ImportError([...lines, 'nothing was imported'].join('\n'))
 }
 
 /** The file's settings, with the values that they have after the import. */
