@@ -9,6 +9,7 @@ export type {
 export type { MemberSettings } from './embed/generated/member-settings.js'
 export type { ConsoleLike, LoggerOption, PinoLike } from './embed/logger-adapter.js'
 export { Metastore, type MetastoreOptions } from './embed/metastore.js'
+export type { QuotaOptions } from './embed/rule-options.js'
 export { TestClock } from './embed/test-clock.js'
 export {
   MetastoreCluster,

@@ -4,8 +4,10 @@ import { quote } from '../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
 import { isUint8Array } from '../base/runtime/realm.js'
 import { monotonicMs, sleep } from '../base/time/timers.js'
+import type { StoreRules } from '../store/index.js'
 import type { ProgramStore } from '../store/serving/wrap-store.js'
 import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
+import { OptionRules, type RuleOptions, removeAllRules } from './rule-options.js'
 
 /** Keys and values. Strings and bytes are stored as is, and anything else as JSON. */
 export type Seed = Readonly<Record<string, unknown>>
@@ -58,13 +60,18 @@ function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
   return transactions
 }
 
-/** Writes the `seed` option's keys to a new server, and restores them on reset. */
+/** The initial keys and rules of a server, which a reset restores. */
 export class SeedData {
+  readonly rules: OptionRules
   readonly #transactions: SeedTransactions
   readonly #resetting = new Mutex()
 
   /** @throws MetastoreError `configuration-invalid` for a value that JSON cannot represent */
-  constructor(seed: Seed = {}, limits: SeedLimits) {
+  constructor(
+    { seed = {}, ...rules }: RuleOptions & { readonly seed?: Seed | undefined },
+    limits: SeedLimits,
+  ) {
+    this.rules = new OptionRules(rules)
     this.#transactions = seedTransactions(seed, limits)
   }
 
@@ -73,23 +80,29 @@ export class SeedData {
   }
 
   /**
-   * Deletes everything and rewrites the seed. `members` are the stores of all members; see
-   * {@link emptyStore}. Concurrent calls run sequentially.
+   * Deletes everything, rewrites the seed and sets the rules. `members` are the stores of all members;
+   * see {@link emptyStore}. Concurrent calls run sequentially.
    */
-  reset(store: ProgramStore, members: readonly ProgramStore[]): Promise<void> {
+  reset(
+    store: ProgramStore,
+    members: readonly ProgramStore[],
+    storedRules: StoreRules,
+  ): Promise<void> {
     return this.#resetting.run(async () => {
+      await deactivateAlarms(store)
+      await removeAllRules(storedRules)
       await emptyStore(store, members)
       await this.write(store)
+      await this.rules.set(storedRules)
     })
   }
 }
 
 /**
- * Deletes all keys, leases and alarms, then compacts the history once the watchers of all `members`
+ * Deletes all keys and leases, then compacts the history once the watchers of all `members`
  * have received the deletions or a timeout expires.
  */
 async function emptyStore(store: ProgramStore, members: readonly ProgramStore[]): Promise<void> {
-  await deactivateAlarms(store)
   await revokeLeases(store)
   const revision = await deleteKeys(store)
   const deadlineMs = monotonicMs() + watchersTimeoutMs

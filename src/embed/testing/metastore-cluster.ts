@@ -1,6 +1,7 @@
 import { configurationError, hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { initialMemberId } from '../../base/ids.js'
 import { isMajority } from '../../base/majority.js'
+import { systemClock, withDeadline } from '../../base/time/clock.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { monotonicMs, sleep } from '../../base/time/timers.js'
 import { system } from '../../system/index.js'
@@ -67,10 +68,10 @@ export class MetastoreCluster implements AsyncDisposable {
   #leaveClock = () => {}
 
   private constructor(size: number, ports: readonly number[], options: MetastoreClusterOptions) {
-    const { seed, clock, ...others } = options
+    const { seed: _seed, schemas: _schemas, quotas: _quotas, clock, ...others } = options
     this.#clock = clock
     this.#options = { ...testTimings, ...others }
-    this.#seedData = new SeedData(seed, configurationFrom(this.#options))
+    this.#seedData = new SeedData(options, configurationFrom({ ...testTimings, ...options }))
     const urls = ports.slice(size).map((port) => `http://${host}:${port}`)
     this.#slots = urls.map((url, at) => ({
       name: names.charAt(at),
@@ -85,7 +86,7 @@ export class MetastoreCluster implements AsyncDisposable {
 
   /**
    * Starts `size` members named `a`, `b`, `c` and so on. Resolves once a leader is elected and
-   * `seed` is written.
+   * `seed`, `schemas` and `quotas` are stored.
    * @throws MetastoreError `configuration-invalid`
    */
   static async create(size = 3, options: MetastoreClusterOptions = {}): Promise<MetastoreCluster> {
@@ -184,7 +185,9 @@ export class MetastoreCluster implements AsyncDisposable {
     if (ended.length > 0) await this.#start(ended)
     const { replicatedStore } = await this.leader()
     const stores = this.members.map((member) => member.replicatedStore)
-    await this.#processRef.during(this.#seedData.reset(replicatedStore, stores))
+    await this.#processRef.during(
+      this.#seedData.reset(replicatedStore, stores, replicatedStore.rules),
+    )
   }
 
   /** Kills all members and discards their data. Idempotent. */
@@ -199,7 +202,14 @@ export class MetastoreCluster implements AsyncDisposable {
 
   async #startAll(): Promise<void> {
     await this.#start(this.#slots)
-    await this.#processRef.during(this.#seedData.write((await this.leader()).replicatedStore))
+    const { replicatedStore } = await this.leader()
+    await this.#processRef.during(this.#seedData.write(replicatedStore))
+    const timeout = { clock: systemClock, timeoutMs: leaderTimeoutMs }
+    await this.#processRef.during(
+      withDeadline(timeout, (late) =>
+        this.#seedData.rules.setWhenPossible(() => replicatedStore.rules, late),
+      ),
+    )
     if (this.#clock === undefined) return
     const users = async () => {
       const leader = await this.leader()

@@ -129,6 +129,22 @@ module.exports = (library, { afterEach, beforeEach, describe, expect, test }, mo
       await expect(waiting).rejects.toThrow('no longer wanted')
     })
 
+    test('a stored schema is checked in a worker thread, also after a reset', async () => {
+      const schemas = {
+        'shop/': { required: ['discount'], properties: { discount: { maximum: 50 } } },
+      }
+      const server = closing(await Metastore.create({ seed: { 'shop/discount': 5 }, schemas }))
+      const client = closing(connect(server.endpoints))
+      await client.put('shop/discount', '50')
+      await expect(client.put('shop/discount', '500')).rejects.toMatchObject({
+        code: 'schema-violation',
+        message: expect.stringContaining('"shop/discount" must be <= 50'),
+      })
+      await server.reset()
+      await expect(server.client.delete('shop/discount')).rejects.toBeInstanceOf(MetastoreError)
+      expect(await client.get('shop/discount')).toBe('5')
+    })
+
     test('a server reports its metrics', async () => {
       const { endpoints } = closing(await Metastore.create())
       const url = `http://${endpoints[0]}/metrics`
