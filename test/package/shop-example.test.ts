@@ -171,7 +171,15 @@ describe('in production', () => {
     expect(await client.get(discountKey)).toBe('10')
   })
 
-  test('a bad change is reported, and the printed command undoes it', async () => {
+  test('the server rejects a bad edit by hand', async () => {
+    await using deployer = connectAs('shop-deploy')
+    await expect(deployer.put(discountKey, '99')).rejects.toMatchObject({
+      code: 'schema-violation',
+    })
+  })
+
+  test('without the schema, a bad change is reported, and the printed command undoes it', async () => {
+    await succeeds(shop.as('admin', 'metastore schema remove shop/settings/'))
     const wait = 'metastore instances shop/instances/ --wait --timeout 20s'
     const { code, output } = await shop.as(
       'shop-deploy',
@@ -185,6 +193,7 @@ describe('in production', () => {
     // On a terminal, it asks for confirmation instead.
     await succeeds(shop.as('shop-deploy', `${undo} --yes\n${wait}`))
     expect(await prices()).toEqual([9000, 9000])
+    await succeeds(shop.as('admin', 'metastore schema set shop/settings/ settings.schema.json'))
     await expectJobRuns()
   })
 

@@ -15,6 +15,8 @@ process.env.ETCDCTL_ENDPOINTS = String(server.endpoints)
 process.env.SHOP_ENV = 'staging'
 process.env.BAKE_TIME_MS = '100'
 
-await promisify(execFile)('sh', ['scripts/deploy.sh', '--no-wait'])
+const run = promisify(execFile)
+await run('sh', ['scripts/deploy.sh', '--no-wait'])
+await run('metastore', ['schema', 'set', 'shop/settings/', 'settings.schema.json'])
 console.log(`To deploy settings.yaml again: ETCDCTL_ENDPOINTS=${server.endpoints} npm run deploy`)
 await import('../src/main.js')

@@ -32,6 +32,7 @@ async function openShop(folder: string) {
   await save('shop.schema.yaml')
   return {
     as,
+    command,
     deployer: async (pattern: RegExp) => as('shop-deploy', await command(pattern)),
     commit: (edit?: (text: string) => string) => save('shop.yaml', undefined, edit),
     async startInstance(port: number) {
@@ -57,7 +58,7 @@ async function succeeds(running: Promise<{ code: number | null; output: string }
 }
 
 async function deploy(folder: string, ports: readonly number[]) {
-  const { as, deployer, commit, startInstance } = await openShop(folder)
+  const { as, command, deployer, commit, startInstance } = await openShop(folder)
   const users = [
     await block('operations/production', /user add shop /),
     await guide(/user add shop-deploy --cert-only/),
@@ -67,6 +68,7 @@ async function deploy(folder: string, ports: readonly number[]) {
   const [merge, wait, retry] = [/import .* --reason/, /import .* --wait/, /instances .* --retry/]
   await commit()
   await succeeds(deployer(merge))
+  await succeeds(as('admin', await command(/metastore schema set /)))
   await Promise.all(ports.map(startInstance))
   expect(await succeeds(deployer(wait))).toContain('stable at revision')
 

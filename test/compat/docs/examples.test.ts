@@ -18,8 +18,7 @@ const pages = [
   'docs/reference/command-line.md',
   'docs/reference/http-api.md',
 ]
-const waitingImport =
-  'metastore import shop.yaml --prefix shop/settings/ --schema shop.schema.yaml --prune --wait'
+const waitingImport = 'metastore import shop.yaml --prefix shop/settings/ --prune --wait'
 /** How each block that cannot run here starts. The README.md in this folder gives the reasons. */
 const blocksNotRun = {
   'docs/guides/install.md': [
