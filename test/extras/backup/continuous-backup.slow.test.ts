@@ -78,12 +78,15 @@ test.each([
   expect(() => read([])).toThrow('requires --backup-directory')
 })
 
-test('leases and users are archived, and housekeeping writes nothing', async () => {
+test('leases, users and rules are archived, and housekeeping writes nothing', async () => {
   const { cluster, objects, writers, archived } = await archivedCluster()
   const store = cluster.store('a')
   const { id } = await cluster.complete(store.leaseGrant({ ttl: 600 }))
   await archived('a')
   await cluster.complete(store.auth.change({ roleAdd: { name: 'role' } }))
+  await archived('a')
+  const setQuota = { bytes: 1000, writesPerSecond: 0 }
+  await cluster.complete(store.rules.change({ prefix: Buffer.from('k'), setQuota }))
   await archived('a')
   const before = { files: objects.size, writers: writers() }
   await cluster.complete(store.leaseKeepAlive({ id }))

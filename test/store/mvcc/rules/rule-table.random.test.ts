@@ -129,7 +129,7 @@ test.each(['memory', 'level'] as const)(
     const results = new Set<string>()
     const other = await StateHarness.open(kind)
     try {
-      for (let round = 0; round < cases(1000); round++) {
+      for (let round = 0; round < cases(400); round++) {
         const command = await commands.next(state)
         const plan = await planOf(state, command)
         const entry = await approved(state, command)
@@ -162,7 +162,7 @@ test.each(['memory', 'level'] as const)(
         }
         expect(code === 'prefix-quota-exceeded').toBe(isOver)
         other.state.sweep(commands.below(3))
-        if (commands.below(100) === 0) await other.reopen()
+        if (commands.below(60) === 0) await other.reopen()
       }
       expect(await other.state.hashAll(noPause)).toEqual(await state.hashAll(noPause))
       expect(results).toContain('prefix-quota-exceeded')

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest'
+import { createMetastore } from '../support/embedded-server.js'
+import { bytes } from '../support/requests.js'
+import { restoreArchive } from '../support/restore-archive.js'
+import { runLine } from '../support/run-command.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
+import { unpackFixture } from './fixture.js'
+
+async function run(line: string): Promise<void> {
+  expect(await runLine(line, {})).toMatchObject({ code: 0 })
+}
+
+/** Each fills the data directory `new`, except for the first. */
+const sources: Record<string, (folder: string) => Promise<unknown>> = {
+  'a data directory': async () => {},
+  'a restored snapshot': (folder) =>
+    run(`snapshot restore ${folder}/saved.db --data-dir ${folder}/new`),
+  'a restored snapshot with a raised revision': (folder) =>
+    run(
+      `snapshot restore ${folder}/saved.db --data-dir ${folder}/new --bump-revision 100 --mark-compacted`,
+    ),
+  'a continuous backup': (folder) => restoreArchive(`${folder}/archive`, `${folder}/new`),
+}
+
+test.each(Object.entries(sources))('%s has its rules', async (name, prepare) => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('rules-1', 'level', folder.path)
+  await prepare(folder.path)
+  const dataDirectory = `${folder.path}/${name === 'a data directory' ? 'data' : 'new'}`
+  await using server = await createMetastore({ dataDirectory, engine: 'level' })
+  const put = (key: string, value: string) =>
+    server.store.put({ key: bytes(key), value: bytes(value) })
+  await expect(put('shop/discount', '500')).rejects.toMatchObject({ code: 'schema-violation' })
+  expect(`${(await server.store.range({ key: bytes('shop/discount') })).kvs[0].value}`).toBe('30')
+  await put('shop/discount', '40')
+  await expect(put('data/a', 'x'.repeat(100))).rejects.toMatchObject({
+    code: 'prefix-quota-exceeded',
+    message: expect.stringContaining('of 600 B'),
+  })
+})
+
+test('a replay of rule changes, approvals and rejections ends as the cluster did', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('rules-1', 'level', folder.path)
+  await run(`snapshot list ${folder.path}/archive --verify`)
+})
