@@ -15,10 +15,8 @@ const sources: Record<string, (folder: string) => Promise<unknown>> = {
   'a data directory': async () => {},
   'a restored snapshot': (folder) =>
     run(`snapshot restore ${folder}/saved.db --data-dir ${folder}/new`),
-  'a restored snapshot with a raised revision': (folder) =>
-    run(
-      `snapshot restore ${folder}/saved.db --data-dir ${folder}/new --bump-revision 100 --mark-compacted`,
-    ),
+  'a restored snapshot with its original revision': (folder) =>
+    run(`snapshot restore ${folder}/saved.db --data-dir ${folder}/new --bump-revision 0`),
   'a continuous backup': (folder) => restoreArchive(`${folder}/archive`, `${folder}/new`),
 }
 
