@@ -66,7 +66,7 @@ test('top covers the gRPC and JSON clients of all members, and names a missing o
   await cluster.kill(cluster.members[1]?.name ?? '')
   expect(await run(first, 'top')).toEqual({
     code: 0,
-    out: expect.stringContaining('jobs/large/'),
+    out: expect.stringContaining('config/'),
     err: expect.stringContaining('any quotas are missing'),
   })
 })
