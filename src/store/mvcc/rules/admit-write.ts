@@ -75,7 +75,7 @@ function* requireRoom(
   if (used + added <= limit) return
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write needs ${size(added)}; delete keys and compact (metastore compact), or raise the quota (metastore quota set)`,
+    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write needs ${size(added)}; delete keys and compact (metastore compact now), or raise the quota (metastore quota set PREFIX)`,
   )
 }
 
