@@ -526,7 +526,7 @@ export class Mirror {
 function explainViolation(error: unknown): never {
   if (!hasCode(error, 'schema-violation')) throw error
   const advice =
-    'remove that schema from the destination (metastore schema remove), and mirror again with --overwrite'
+    'remove that schema from the destination (metastore schema remove PREFIX), and mirror again with --overwrite'
   const message = `the destination rejected a write: ${error.message}; ${advice}`
   throw new MetastoreError(error.code, message, { cause: error })
 }
