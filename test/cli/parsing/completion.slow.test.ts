@@ -49,7 +49,7 @@ test.each([
   ['import --prefix ', ''],
   ['snapshot save ', 'FILES'],
   ['snapshot save f ', ''],
-  ['help s', 'status snapshot serve'],
+  ['help s', 'status schema snapshot serve'],
   ['help topic del', 'delete'],
   ['completion ', 'bash zsh'],
 ])('bash completes "metastore %s" with "%s"', (typed, expected) => {
