@@ -60,7 +60,10 @@ function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
   return transactions
 }
 
-/** The initial keys and rules of a server, which a reset restores. */
+/**
+ * The initial keys and rules of a server, which a reset restores.
+ * @internal
+ */
 export class SeedData {
   readonly rules: OptionRules
   readonly #transactions: SeedTransactions

@@ -41,7 +41,7 @@ test('a restart keeps other rules, writes no equal ones, and fails on a violatio
   const indexAfter = async (options: object) => {
     await using server = await createMetastore({ dataDirectory, ...options })
     expect(await prefixesOf(server)).toEqual(['p/', 'q/'])
-    return server.store.getRaftStatus().appliedIndex
+    return server.store.getRaftStatus().applied
   }
   await indexAfter(options)
   const plain = await indexAfter({})
@@ -50,7 +50,8 @@ test('a restart keeps other rules, writes no equal ones, and fails on a violatio
     schemas: { 'p/': schemaOf(9) },
     quotas: { 'q/': { bytes: 9 } },
   })
-  expect(changed - same).toBe(same - plain + 2)
+  // Each start adds the same number of entries of its own.
+  expect(changed - same - (same - plain)).toBe(2)
   await expect(indexAfter({ schemas: { 'p/': schemaOf(4) } })).rejects.toThrow('"p/n" must be <= 4')
 })
 

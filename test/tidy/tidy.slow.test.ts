@@ -191,6 +191,8 @@ const impureNames = [
   'process',
   'queueMicrotask',
 ]
+/** Deterministic functions of Node, which apply may use. */
+const pureNames = ['createHash', 'isUtf8']
 const maxFileLines = 600
 
 const sources = readSources('src')
@@ -275,6 +277,7 @@ describe('the source tree', () => {
         ...(/Math\s*\.\s*random/.test(source.text) ? [`${source.path} uses Math.random`] : []),
         ...source.imports
           .filter(({ specifier }) => specifier.startsWith('node:'))
+          .filter(({ name }) => moduleOf(source.path) !== 'store/mvcc' || !pureNames.includes(name))
           .map(({ specifier }) => `${source.path} imports ${specifier}`),
       ])
     expect(impure).toEqual([])

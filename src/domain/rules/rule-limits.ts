@@ -15,7 +15,7 @@ export const ruleLimits = {
   settingsBytes: 8 * mebibyte,
 } as const
 
-/** The time that compiling a schema and checking one prefix may take. */
+/** The CPU time that compiling a schema and checking one prefix may take. */
 export const schemaCheckMs = 2000
 
 /** `status` warns once a prefix uses this fraction of its quota. */
