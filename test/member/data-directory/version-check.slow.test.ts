@@ -145,8 +145,8 @@ const kinds: [string, () => Promise<void>, string][] = [
   ],
   [
     'rows in a snapshot',
-    () => putSnapshot({ m: '\x06', v: '' }),
-    needsNewer(snapshot, 'row format 6', 5),
+    () => putSnapshot({ m: '\x07', v: '' }),
+    needsNewer(snapshot, 'row format 7', 6),
   ],
   [
     'required version in a snapshot',

@@ -1,4 +1,4 @@
-import { isUtf8 } from 'node:buffer'
+import { decodeUtf8 } from '../../../base/encoding/byte-string.js'
 import { toByteString } from '../../../base/encoding/bytes.js'
 import type { MetastoreError } from '../../../base/errors/errors.js'
 import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
@@ -48,8 +48,9 @@ function prefixProblem(prefix: Buffer): string | undefined {
 }
 
 function schemaProblem(prefix: Buffer, schema: PrefixSchema): string | undefined {
-  if (!isUtf8(prefix)) return 'the prefix of a schema must be valid UTF-8'
-  if (!toByteString(prefix).endsWith('/')) return 'the prefix of a schema must end with "/"'
+  const text = decodeUtf8(toByteString(prefix))
+  if (text === undefined) return 'the prefix of a schema must be valid UTF-8'
+  if (!text.endsWith('/')) return 'the prefix of a schema must end with "/"'
   const { files } = schema
   if (files.length === 0) return 'the schema has no files'
   if (files.length > ruleLimits.schemaFiles) {

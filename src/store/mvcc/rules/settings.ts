@@ -1,4 +1,5 @@
 import { type ByteString, prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import { FieldHash } from '../../../base/encoding/field-hash.js'
 import { ruleLimits } from '../../../domain/rules/rule-limits.js'
 import type { StoredSetting } from '../../../domain/rules/schema-checker.js'
 import type { PrefixSchema } from '../../../wire/index.js'
@@ -8,7 +9,6 @@ import type { Readable } from '../reads/range.js'
 import { Scratch } from '../reads/scratch.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
-import { FieldHash } from './field-hash.js'
 import { quotePrefix } from './rule.js'
 
 /**

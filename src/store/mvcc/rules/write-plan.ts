@@ -4,6 +4,7 @@ import {
   fromByteString,
   prefixEnd,
 } from '../../../base/encoding/bytes.js'
+import { FieldHash } from '../../../base/encoding/field-hash.js'
 import { type Command, PutRequest, type RequestOp } from '../../../wire/index.js'
 import { rollbackOf } from '../commands/command-rules.js'
 import { versionCost } from '../key-index/key-index.js'
@@ -13,7 +14,6 @@ import type { Readable } from '../reads/range.js'
 import type { Steps } from '../steps.js'
 import { planRollback } from '../writes/rollback-plan.js'
 import { chosenOperations } from '../writes/txn.js'
-import { FieldHash } from './field-hash.js'
 import { type Edit, PendingWrites } from './pending-writes.js'
 import { byteLimitOf, type Rule } from './rule.js'
 import { RuleIndex } from './rule-index.js'

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { ByteString } from '../../../base/encoding/bytes.js'
+import type { ByteString } from './byte-string.js'
 
 /** Stands in for the length of an absent field. */
 const absent = 0xffff_ffff
