@@ -65,13 +65,15 @@ export class Operator {
       await this.expectArrival()
     }
     if (ledger.violations.size > 0) return
+    const isNode = fleet.setup.has('node')
     // A wait rightly fails for the report of a process that has failed, or whose exit went unannounced.
     const isSuspect = ({ pod, toMs, runs, reports, signals }: Life) =>
       (toMs < Infinity || signals.length > 0) &&
       reports.at(-1)?.toMs === Infinity &&
       (runs.some((run) => !ledger.hasWorked(run)) ||
         ledger.wasOffline(pod, toMs - 2000, toMs) ||
-        signals.some(({ signal }) => signal === 'SIGKILL'))
+        // A Node service has no signal handler until its configuration is loaded.
+        signals.some(({ signal }) => signal === 'SIGKILL' || (isNode && runs.length === 0)))
     // It also fails for a start that is overdue, which is probed every 5 s until it is ready.
     const isRecovering = ({ program }: Pod) =>
       program?.run.failedProbes.at(-1) > clock.nowMs() - fleet.setup.minReadyMs - 11_000
