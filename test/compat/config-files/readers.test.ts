@@ -72,17 +72,17 @@ describe('.env', async () => {
   })
 })
 
-const manyKeys = (value: fc.Arbitrary<string>) =>
-  fc
-    .sample(keysWith(value), cases(100))
-    .flatMap((pairs, at) => pairs.map(([key, text]) => [`${at}/${key}`, text] as [string, string]))
+const manyKeys = async (value: fc.Arbitrary<string>) =>
+  (await fc.sample(keysWith(value), cases(100))).flatMap((pairs, at) =>
+    pairs.map(([key, text]) => [`${at}/${key}`, text] as [string, string]),
+  )
 
 test.each([
   ['nested-json', 'json', 'load'],
   ['nested-yaml', 'yaml', 'safe_load'],
   ['toml', 'tomllib', 'load'],
 ] as const)('Python reads %s with its types', async (format, module, load) => {
-  const pairs = manyKeys(typedValue(format))
+  const pairs = await manyKeys(typedValue(format))
   write('file', (await exported(format, pairs, true)).text)
   write('wanted.json', JSON.stringify(toObject(nestKeys(pairs).tree)))
   // Python parses the stored values itself, and compares texts, because 1 == 1.0 == True.
