@@ -249,13 +249,13 @@ test('etcd3 connects over TLS and authenticates with a password', async () => {
       key,
     ],
   })
-  const [hosts = ''] = /https:\/\/127\.0\.0\.1:\d+/.exec(member.process.output) ?? []
+  const [, port] = /https:\/\/127\.0\.0\.1:(\d+)/.exec(member.process.output) ?? []
+  // Node rejects an IP address as the TLS server name, and etcd3 logs in without its name override.
+  const hosts = `https://localhost:${port}`
   const credentials = { rootCertificate: Buffer.from(authority.identity.cert) }
-  // grpc-js sends an IP address as the TLS server name, which Node 26 rejects.
-  const grpcOptions = { 'grpc.ssl_target_name_override': 'localhost' }
   const logIn = (username: string, password: string) =>
-    new Etcd3({ hosts, credentials, grpcOptions, auth: { username, password } })
-  const everybody = new Etcd3({ hosts, credentials, grpcOptions })
+    new Etcd3({ hosts, credentials, auth: { username, password } })
+  const everybody = new Etcd3({ hosts, credentials })
   const app = everybody.role('app')
   await app.create()
   await app.grant({ permission: 'Readwrite', range: everybody.range({ prefix: 'app/' }) })
