@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { PeerCertificate } from 'node:tls'
-import { chainOf, commonNameOf } from './certificate-fields.js'
+import { alternativeNamesOf, chainOf, commonNameOf } from './certificate-fields.js'
 import { isRevoked } from './lost-trust.js'
 import type { RevokedSerialNumbers } from './revocation-list.js'
 
@@ -53,5 +53,5 @@ export function x509Of(
 
 /** Compares with the first certificate of a PEM chain. */
 export function hasHostsOf(certificate: X509Certificate, chain: Buffer): boolean {
-  return certificate.subjectAltName === new X509Certificate(chain).subjectAltName
+  return alternativeNamesOf(certificate) === alternativeNamesOf(new X509Certificate(chain))
 }

@@ -24,6 +24,15 @@ export function commonNameOf(certificate: X509Certificate): string | undefined {
     )
 }
 
+/** Returns undefined if the extension is absent, empty or malformed. Node throws for the last two. */
+export function alternativeNamesOf(certificate: X509Certificate): string | undefined {
+  try {
+    return certificate.subjectAltName
+  } catch {
+    return undefined
+  }
+}
+
 const peerCertificates = new WeakMap<TLSSocket, X509Certificate | undefined>()
 
 /** Call after the handshake. Reads only once, because Node consumes the chain as it returns it. */
@@ -50,8 +59,9 @@ export function guardPeerCertificate(socket: TLSSocket): void {
   const read = (): object => {
     const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return {}
-    const { raw, subjectAltName: subjectaltname } = certificate
-    return { raw, subjectaltname, subject: { CN: commonNameOf(certificate) }, certificate }
+    const subjectaltname = alternativeNamesOf(certificate)
+    const subject = { CN: commonNameOf(certificate) }
+    return { raw: certificate.raw, subjectaltname, subject, certificate }
   }
   Object.defineProperty(socket, 'getPeerCertificate', { value: () => (fields ??= read()) })
 }
