@@ -19,6 +19,8 @@ export interface Caller {
   readonly keepsTopics?: boolean | undefined
   /** Can write while the NOSPACE alarm is raised, once every member supports that. */
   readonly bypassesQuota?: boolean | undefined
+  /** No prefix quota rejects or delays its writes, but their bytes count. Needs `bypassesAuth`. */
+  readonly bypassesPrefixQuotas?: boolean | undefined
   /** Why the token is invalid. Thrown by any operation that requires a permission. */
   readonly tokenError?: MetastoreError | undefined
   /** The client certificate's name. Recorded as the author if there is no user; grants nothing on this member. */
@@ -37,6 +39,7 @@ export const anonymous: Caller = {
   bypassesAuth: undefined,
   keepsTopics: undefined,
   bypassesQuota: undefined,
+  bypassesPrefixQuotas: undefined,
   tokenError: undefined,
   certificateName: undefined,
   address: undefined,
@@ -54,6 +57,9 @@ export const topicController: Caller = { ...program, keepsTopics: true }
 
 /** Writes the metadata that reads and retention of existing topics depend on. */
 export const essentialTopicController: Caller = { ...topicController, bypassesQuota: true }
+
+/** Corrects consumer offsets in any namespace, so one prefix's quota must not stop it. */
+export const offsetKeeper: Caller = { ...program, bypassesPrefixQuotas: true }
 
 /** Grants the lease that marks a broker as online. */
 export const brokerLeaseHolder: Caller = { ...program, bypassesQuota: true }

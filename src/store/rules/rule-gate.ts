@@ -142,16 +142,20 @@ export class RuleGate {
   }
 
   async #pass<Response>(write: GatedWrite<Response>): Promise<Response> {
-    const { command, options, sizeBytes } = write
+    const { command, options } = write
     await this.#authorize(write)
+    if (command.header?.bypassesPrefixQuotas !== true) await this.#takeTokens(write)
+    await checkScan(this.#parts, command, options)
+    return (await this.#editsSettings(write)) ? this.#approve(write) : write.submit(command)
+  }
+
+  async #takeTokens({ command, options, sizeBytes }: GatedWrite<unknown>): Promise<void> {
     const queued = { ...options, sizeBytes }
     // Inner prefixes come first, so that writes which they hold back use no tokens of an outer one.
     for (const { prefix } of this.#rulesOf(command).toReversed()) {
       this.#requireOpen()
       await this.#rates.take(prefix, queued)
     }
-    await checkScan(this.#parts, command, options)
-    return (await this.#editsSettings(write)) ? this.#approve(write) : write.submit(command)
   }
 
   /** An unauthorized caller must take no token, and learn nothing from a check. */

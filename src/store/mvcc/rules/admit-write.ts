@@ -40,7 +40,9 @@ export function* applyUnderRules(
     if (txn && header?.limitsScan === true) yield* requireBoundedScan(write, readable, txn)
     plan = yield* planWrite(write, readable, { command, rules })
     // This precedes the store's own quota, so that a write over its prefix's cannot raise NOSPACE.
-    for (const rule of rules) yield* requireRoom(context, table, rule, plan)
+    if (header?.bypassesPrefixQuotas !== true) {
+      for (const rule of rules) yield* requireRoom(context, table, rule, plan)
+    }
     requireApproval(context, command, plan)
     const result = yield* run
     if (write.eventCount > 0) {

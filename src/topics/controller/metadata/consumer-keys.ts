@@ -1,6 +1,7 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
-import { program } from '../../../base/caller.js'
+import { offsetKeeper, program } from '../../../base/caller.js'
 import { pause } from '../../../base/time/clock.js'
+import { holdsOffsets } from '../../../domain/keys/client-keys.js'
 import { offsetsFolder } from '../../../domain/keys/consumer-offsets.js'
 import { isAtRevision } from '../../../wire/index.js'
 import type { BrokerContext } from '../context.js'
@@ -38,12 +39,14 @@ export async function updateOffsets(
 ): Promise<void> {
   for (;;) {
     const [found] = (await store.range({ key }, { signal, caller: program })).kvs
-    const updated = found && update(found.value.toString())
-    if (found === undefined || updated === undefined) return
+    // Anything else is a setting, whose schema could reject the update.
+    if (found === undefined || !holdsOffsets(found)) return
+    const updated = update(found.value.toString())
+    if (updated === undefined) return
     const request = txn(
       [isAtRevision(key, found.modRevision)],
       [put(key, Buffer.from(updated), found.lease)],
     )
-    if ((await store.txn(request, { signal, caller: program })).succeeded) return
+    if ((await store.txn(request, { signal, caller: offsetKeeper })).succeeded) return
   }
 }
