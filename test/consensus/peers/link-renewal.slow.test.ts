@@ -111,7 +111,7 @@ test('requests use the tunnel while a successor cannot connect', async () => {
   proxy.newConnections = 'refused'
   await clock.advance(reloadIntervalMs)
   exhaustStreamIds(session)
-  await expect.poll(ask).toBe('ok')
+  await expect.poll(() => ask()).toBe('ok')
   await waitFor('a failed attempt', () => proxy.connections > 1)
   expect([a.directConnections, session.destroyed]).toEqual([1, false])
   proxy.newConnections = 'forwarded'
