@@ -4,8 +4,13 @@ import { laneFull } from './rule-errors.js'
 import type { QueuedWrite, QueueLoad, WaitingRoom } from './waiting-room.js'
 
 interface Lane {
+  /** Held by the write at the head of the queue. */
+  readonly head: FairBudget
+  /** Held by the write that runs. Only the heads of queues wait for it. */
   readonly slot: FairBudget
   readonly load: QueueLoad
+  /** The writes that need the lane, wherever they wait. */
+  users: number
 }
 
 /**
@@ -22,7 +27,9 @@ export class Lanes {
   }
 
   /**
-   * Holds the lanes while `work` runs. `prefixes` must be sorted, which rules out deadlock.
+   * Holds the lanes while `work` runs. A write passes through their queues one by one, and takes the
+   * slots only at the head of the last, so the backlog of one lane holds up no other. `prefixes`
+   * must be sorted, which rules out deadlock.
    * @throws MetastoreError `prefix-queue-full`, and the errors of {@link FairBudget.acquire}
    */
   async run<T>(
@@ -30,34 +37,46 @@ export class Lanes {
     write: QueuedWrite,
     work: () => Promise<T>,
   ): Promise<T> {
-    const held = new Map<ByteString, Lane>()
+    const lanes = new Map(prefixes.map((prefix) => [prefix, this.#join(prefix)]))
+    const held: FairBudget[] = []
     try {
-      for (const prefix of prefixes) {
-        const lane = this.#lanes.get(prefix) ?? this.#addLane(prefix)
-        if (!this.#room.hasRoom(lane.load, write)) throw laneFull(prefix)
-        const turn = lane.slot.acquire(1, write)
-        if (turn !== undefined) await this.#room.wait(lane.load, write, turn)
-        held.set(prefix, lane)
+      for (const [prefix, { head, load }] of lanes) {
+        held.pop()?.release(1)
+        if (!this.#room.hasRoom(load, write)) throw laneFull(prefix)
+        const turn = head.acquire(1, write)
+        if (turn !== undefined) await this.#room.wait(load, write, turn)
+        held.push(head)
+      }
+      for (const { slot } of lanes.values()) {
+        const turn = slot.acquire(1, write)
+        if (turn !== undefined) await turn
+        held.push(slot)
       }
       return await work()
     } finally {
-      for (const [prefix, lane] of held) this.#leave(prefix, lane)
+      for (const budget of held) budget.release(1)
+      for (const [prefix, lane] of lanes) if (--lane.users === 0) this.#lanes.delete(prefix)
     }
   }
 
   /** Rejects the writes that wait for these lanes, or for any. */
   rejectWaiting(error: unknown, prefixes: Iterable<ByteString> = this.#lanes.keys()): void {
-    for (const prefix of prefixes) this.#lanes.get(prefix)?.slot.rejectWaiting(error)
+    for (const prefix of prefixes) {
+      const lane = this.#lanes.get(prefix)
+      lane?.head.rejectWaiting(error)
+      lane?.slot.rejectWaiting(error)
+    }
   }
 
-  #addLane(prefix: ByteString): Lane {
-    const lane = { slot: new FairBudget(1), load: { writes: 0, bytes: 0 } }
+  #join(prefix: ByteString): Lane {
+    const lane = this.#lanes.get(prefix) ?? idleLane()
     this.#lanes.set(prefix, lane)
+    lane.users++
     return lane
   }
+}
 
-  #leave(prefix: ByteString, { slot }: Lane): void {
-    slot.release(1)
-    if (slot.used === 0) this.#lanes.delete(prefix)
-  }
+function idleLane(): Lane {
+  const load = { writes: 0, bytes: 0 }
+  return { head: new FairBudget(1), slot: new FairBudget(1), load, users: 0 }
 }

@@ -36,3 +36,33 @@ test('1,000 writes can wait for a lane, and run one at a time', async () => {
   )
   expect(new Set(await Promise.all(writes))).toEqual(new Set([0]))
 })
+
+test.each(['a', 'z'])(
+  'a write in the backlog of one lane does not hold up lane %s',
+  async (idle) => {
+    const lanes = new Lanes(new WaitingRoom(1e9))
+    const work = Promise.withResolvers<void>()
+    const backlog = [1, 2].map(() => lanes.run(['slow'], write, () => work.promise))
+    const both = lanes.run([idle, 'slow'].sort(), write, done)
+    expect(await lanes.run([idle], write, done)).toBe('done')
+    work.resolve()
+    await Promise.all([...backlog, both])
+  },
+)
+
+test('writes that share a lane never overlap, and those with the same lanes stay in order', async () => {
+  const lanes = new Lanes(new WaitingRoom(1e9))
+  const kinds = ['a', 'ab', 'b', 'bc', 'ac', 'c', 'abc']
+  const running = new Set<string>()
+  const lastRound = new Map<string, number>()
+  const run = (kind: string, round: number) =>
+    lanes.run([...kind], write, async () => {
+      expect(running.intersection(new Set(kind)).size).toBe(0)
+      expect(lastRound.get(kind) ?? 0).toBe(round - 1)
+      lastRound.set(kind, round)
+      for (const prefix of kind) running.add(prefix)
+      await done()
+      for (const prefix of kind) running.delete(prefix)
+    })
+  await Promise.all([1, 2, 3, 4].flatMap((round) => kinds.map((kind) => run(kind, round))))
+})
