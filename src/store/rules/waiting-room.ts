@@ -3,6 +3,7 @@ import type { Claimant } from '../../base/budgets/fair-budget.js'
 const mebibyte = 1024 * 1024
 const maxQueueWrites = 1000
 const maxQueueBytes = 8 * mebibyte
+const reservedQueueBytes = 64 * 1024
 const maxMemberBytes = 64 * mebibyte
 
 /** A write that may have to wait. */
@@ -29,14 +30,12 @@ export class WaitingRoom {
     this.#maxBytes = Math.min(requestBytes / 4, maxMemberBytes)
   }
 
-  /** An empty queue always has room, so that the other queues cannot shut a prefix out. */
+  /** Each queue has some room of its own, so that the other queues cannot shut a prefix out. */
   hasRoom({ writes, bytes }: QueueLoad, { sizeBytes }: QueuedWrite): boolean {
     if (writes === 0) return true
-    return (
-      writes < maxQueueWrites &&
-      bytes + sizeBytes <= maxQueueBytes &&
-      this.#bytes + sizeBytes <= this.#maxBytes
-    )
+    const queueBytes = bytes + sizeBytes
+    if (writes >= maxQueueWrites || queueBytes > maxQueueBytes) return false
+    return queueBytes <= reservedQueueBytes || this.#bytes + sizeBytes <= this.#maxBytes
   }
 
   /** Counts a write until `turn` settles. */

@@ -61,7 +61,14 @@ test('8 MiB can wait for a prefix, and are freed when admitted', async () => {
 })
 
 test('all prefixes share a quarter of the request memory, but one write each always fits', () => {
-  const { write } = setUp({ a: 1, b: 1 }, 400)
-  for (const prefix of ['a', 'a', 'b', 'b']) write(prefix, { sizeBytes: 100 })
+  const { write } = setUp({ a: 1, b: 1 }, 4 * mebibyte)
+  for (const prefix of ['a', 'a', 'b', 'b']) write(prefix, { sizeBytes: mebibyte })
+  expect(() => write('b')).toThrow('too many writes')
+})
+
+test('64 KiB can wait for a prefix even if the others have used up the shared memory', () => {
+  const { write } = setUp({ a: 1, b: 1 }, 4 * mebibyte)
+  for (const prefix of ['a', 'a']) write(prefix, { sizeBytes: mebibyte })
+  for (let count = 0; count <= 64; count++) write('b', { sizeBytes: 1024 })
   expect(() => write('b')).toThrow('too many writes')
 })
