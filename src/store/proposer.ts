@@ -34,12 +34,14 @@ type WriteOptions = ProposeOptions &
     readonly growthBytes?: number
     /** The size limit was applied to the request from which the command was built. */
     readonly isSizeChecked?: boolean
+    /** An earlier attempt has waited for the write rates of its prefixes. */
+    readonly isPaced?: boolean
   }
 
 export interface ProposerParts extends ProposalCheckParts {
   readonly node: RaftNode
   readonly reads: ScanCheckParts['reads']
-  readonly ruleGate: Pick<RuleGate, 'appliesTo' | 'pass' | 'approve'>
+  readonly ruleGate: Pick<RuleGate, 'appliesTo' | 'hasPaced' | 'pass' | 'approve'>
   readonly stamps: Stamps
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
@@ -73,6 +75,13 @@ class ProposedWrite implements Proposed {
     // The caller is still applying entries.
     return Promise.resolve().then(() => this.#approve(this.command, this.#options))
   }
+}
+
+function commandOf(init: Partial<Command>, header: CommandHeader | undefined): Command {
+  // Faster than probing `init` for every command kind, most of which are absent.
+  const command: Command = Object.assign(Command.create(), init)
+  command.header = header
+  return command
 }
 
 /** Revalidates the caller's token, and keeps what is recorded about the request. */
@@ -127,12 +136,12 @@ export class Proposer {
     const { auth, alarms } = this.#parts.state.keyValues
     if (caller.bypassesAuth === true) {
       const header = init.header ?? trustedHeaderOf(caller)
-      if (caller.bypassesQuota !== true) return this.#propose(init, header, options)
+      if (caller.bypassesQuota !== true) return this.#propose(commandOf(init, header), options)
       return withQuotaBypass(alarms, header, (attempt) =>
-        this.#propose<Response>(init, attempt, options),
+        this.#propose<Response>(commandOf(init, attempt), options),
       )
     }
-    if (!auth.isEnabled) return this.#propose(init, undefined, options)
+    if (!auth.isEnabled) return this.#propose(commandOf(init, undefined), options)
     return this.#proposeFor(caller, auth, init, options)
   }
 
@@ -156,11 +165,13 @@ export class Proposer {
       return this.#denyUnlessStale(auth, init, options)
     }
     const header = user === undefined ? undefined : CommandHeader.create({ user, authRevision })
-    const proposed = this.#propose<Response>(init, header, options)
+    const command = commandOf(init, header)
+    const proposed = this.#propose<Response>(command, options)
     if (refresh === undefined) return proposed
     return proposed.catch((error: unknown) => {
       if (!hasCode(error, 'auth-revision-old')) throw error
-      return this.propose(init, { ...options, caller: refreshed(caller) })
+      const isPaced = options.isPaced === true || this.#parts.ruleGate.hasPaced(command)
+      return this.propose(init, { ...options, caller: refreshed(caller), isPaced })
     })
   }
 
@@ -181,13 +192,9 @@ export class Proposer {
   }
 
   #propose<Response extends CommandResponse>(
-    init: Partial<Command>,
-    header: CommandHeader | undefined,
+    command: Command,
     options: WriteOptions,
   ): Promise<Response> {
-    // Faster than probing `init` for every command kind, most of which are absent.
-    const command: Command = Object.assign(Command.create(), init)
-    command.header = header
     if (this.#parts.ruleGate.appliesTo(command)) return this.#passGate(command, options)
     const scanChecked = checkScan(this.#parts, command, options)
     if (scanChecked === undefined) return this.#complete(command, options)

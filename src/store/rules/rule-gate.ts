@@ -37,7 +37,11 @@ import { WriteRates } from './write-rate.js'
 
 const maxAttempts = 20
 
-type WriteOptions = Claimant & { readonly caller: Caller }
+interface WriteOptions extends Claimant {
+  readonly caller: Caller
+  /** An earlier attempt of the request has taken its tokens. */
+  readonly isPaced?: boolean
+}
 
 export interface RuleGateParts {
   readonly state: Pick<ReplicatedState, 'keyValues'>
@@ -68,6 +72,7 @@ export class RuleGate {
   readonly #rates: WriteRates
   readonly #lanes: Lanes
   readonly #turns: Turns
+  readonly #paced = new WeakSet<Command>()
   #isClosed = false
 
   constructor(parts: RuleGateParts) {
@@ -85,6 +90,11 @@ export class RuleGate {
   /** Whether the command must go through {@link pass}. Apply alone enforces a limit on bytes. */
   appliesTo(command: Command): boolean {
     return this.#rulesOf(command).some(needsProposer)
+  }
+
+  /** Whether the command has taken its tokens, so that a retry of its request needs none. */
+  hasPaced(command: Command): boolean {
+    return this.#paced.has(command)
   }
 
   /** The writes that wait for the prefix's rate limit. */
@@ -144,7 +154,8 @@ export class RuleGate {
   async #pass<Response>(write: GatedWrite<Response>): Promise<Response> {
     const { command, options } = write
     await this.#authorize(write)
-    if (command.header?.bypassesPrefixQuotas !== true) await this.#takeTokens(write)
+    const isExempt = options.isPaced === true || command.header?.bypassesPrefixQuotas === true
+    if (!isExempt) await this.#takeTokens(write)
     await checkScan(this.#parts, command, options)
     return (await this.#editsSettings(write)) ? this.#approve(write) : write.submit(command)
   }
@@ -156,6 +167,7 @@ export class RuleGate {
       this.#requireOpen()
       await this.#rates.take(prefix, queued)
     }
+    this.#paced.add(command)
   }
 
   /** An unauthorized caller must take no token, and learn nothing from a check. */

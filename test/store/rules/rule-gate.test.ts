@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
+import type { Caller } from '../../../src/base/caller.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { isAtRevision } from '../../../src/wire/index.js'
 import { bytes, deleteOp, putOp, rejection } from '../../support/requests.js'
@@ -226,6 +227,21 @@ describe('a write rate', () => {
     await wait(Promise.all([put(store, 'other', ''), ...writes.slice(0, 10)]))
     expect(cluster.clock.nowMs() - startMs).toBeLessThan(100)
     expect(store.rules.quotas()).toMatchObject([{ writesPerSecond: 10, waitingWrites: 20 }])
+    await wait(Promise.all(writes))
+    expect(cluster.clock.nowMs() - startMs).toBeCloseTo(2000, -2)
+  })
+
+  test('takes one token per write if roles change while they wait', async () => {
+    await using started = await startWithRules(1)
+    const { cluster, leader: store, wait } = started
+    await wait(setQuota(store, 'data/', { writesPerSecond: 1 }))
+    const { caller: ann } = await wait(enableAuthFor(store, 'data/', 'other/'))
+    const refresh = (): Caller => ({ ...ann, refresh })
+    const caller = refresh()
+    const startMs = cluster.clock.nowMs()
+    const writes = ['1', '2', '3'].map((value) => put(store, 'data/a', value, { caller }))
+    await cluster.clock.advance(100)
+    await wait(store.auth.change({ roleAdd: { name: 'unrelated' } }))
     await wait(Promise.all(writes))
     expect(cluster.clock.nowMs() - startMs).toBeCloseTo(2000, -2)
   })
