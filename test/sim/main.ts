@@ -15,6 +15,7 @@ Runs are deterministic: the same seed gives the same run.
   --jobs N      parallel processes (default 1)
   --twice       run each seed twice and compare the traces
   --trace       print the trace of each run
+  --rules       add schemas, quotas and racing writes under them to each seed's run
   --planted     inject each planted bug and report how many seeds it takes to find it,
                 up to --seeds N (default 200)
   --plant TEXT  inject only bugs whose names contain TEXT
@@ -42,6 +43,7 @@ const { values } = parseArgs({
     jobs: { type: 'string', default: '1' },
     twice: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
+    rules: { type: 'boolean', default: false },
     planted: { type: 'boolean', default: false },
     plant: { type: 'string' },
     topics: { type: 'boolean', default: false },
@@ -59,6 +61,8 @@ const mode = modes.find((name) => values[name])
 const findsBugs = mode === undefined && (values.planted || values.plant !== undefined)
 
 if (values.help) process.stdout.write(usage)
+else if (values.rules && (mode || values.topics || findsBugs))
+  reject('--rules cannot be combined with another mode or a search for planted bugs')
 else if (!values.topics && !findsBugs) await simulate()
 else if (values.minutes !== undefined)
   reject('--minutes does not apply to --topics or a search for planted bugs')
@@ -67,10 +71,10 @@ else await findPlantedBugs()
 
 async function simulate(): Promise<void> {
   const { first, count } = wantedSeeds()
-  const { twice, trace, steps, shrink } = values
+  const { rules, twice, trace, steps, shrink } = values
   const members = values.members === undefined ? undefined : wholeNumber('members', values.members)
   const minutes = values.minutes === undefined ? Infinity : wholeNumber('minutes', values.minutes)
-  const simulation = { mode, members, twice, trace, steps, shrink }
+  const simulation = { mode, rules, members, twice, trace, steps, shrink }
   const summary = new Summary(simulation)
   process.stderr.write(`starting at seed ${first}, on Node ${process.version}\n`)
   await runSeeds(seedsFrom(first, count, minutes * 60_000), {

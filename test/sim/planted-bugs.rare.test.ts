@@ -38,6 +38,8 @@ const soonFound = [
   'wrong clock trusted',
   'segment missing',
   'two writers share a run',
+  'quota growth not counted',
+  'quota count survives a compaction',
 ]
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 

@@ -1,7 +1,9 @@
 import { messageOf } from '../../src/base/errors/errors.js'
 import type { Outcome, Simulation } from './run/simulation.js'
 
-const { mode, members, twice, trace, steps, shrink }: Simulation = JSON.parse(process.argv[2])
+const { mode, rules, members, twice, trace, steps, shrink }: Simulation = JSON.parse(
+  process.argv[2],
+)
 const note = (line: string) => trace && process.stdout.write(`${line}\n`)
 
 const loaded = load()
@@ -37,7 +39,7 @@ async function load(): Promise<(seed: number) => Promise<Outcome | undefined>> {
     default: {
       const { runSeed } = await import('./run/run-seed.js')
       return async (seed) => {
-        const options = { members, twice, keepsLines: trace }
+        const options = { members, twice, keepsLines: trace, scenario: { prefixRules: rules } }
         const { failure, kind, counts, lines } = await runSeed(seed, options)
         for (const line of lines) note(line)
         return { failure: failure === undefined ? undefined : `${failure}\n  ${kind}`, counts }

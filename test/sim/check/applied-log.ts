@@ -1,7 +1,7 @@
 import { asBuffer } from '../../../src/base/encoding/bytes.js'
 import type { AppliedEntry } from '../../../src/consensus/driver/index.js'
 import { Command } from '../../../src/wire/index.js'
-import { emptyState, execute, type ModelState } from './model.js'
+import { emptyState, execute, type ModelResult, type ModelState } from './model.js'
 import type { ModelEvent, ModelRange } from './model-values.js'
 import { UserPermissions } from './permissions.js'
 import { tagOf } from './tags.js'
@@ -11,6 +11,19 @@ interface Page {
   readonly term: number
   readonly payload: Buffer
 }
+
+/** Returns a command's result under the prefix rules, given its result without them. */
+export type Judge = (command: Command, before: ModelState, free: ModelResult) => ModelResult
+
+/** These rejections have no effect, and the write is resent. */
+const resent = new Set([
+  // By the member, if users or roles changed while it was in flight.
+  'auth-revision-old',
+  // By the client, if authentication was enabled in the meantime.
+  'user-name-empty',
+  // By the member, after it has validated the write again.
+  'schema-conflict',
+])
 
 /** A logged command and its result according to the model. */
 export interface AppliedCommand {
@@ -55,7 +68,7 @@ export class AppliedLog {
   }
 
   /** Records that a member passed an entry to its state machine. */
-  applied(member: bigint, { index, term, payload }: AppliedEntry): void {
+  applied(member: bigint, { index, term, payload }: AppliedEntry, judge?: Judge): void {
     const known = this.pages[index - 1]
     if (known !== undefined) {
       const same = known.term === term && known.payload.equals(payload)
@@ -64,7 +77,7 @@ export class AppliedLog {
     }
     assert(index === this.pages.length + 1, `${member} applied index ${index} out of order`)
     this.pages.push({ term, payload: Buffer.from(payload) })
-    if (payload.length > 0) this.write(index, Command.decode(asBuffer(payload)))
+    if (payload.length > 0) this.write(index, Command.decode(asBuffer(payload)), judge)
     this.moments.push(this.state)
   }
 
@@ -100,9 +113,10 @@ export class AppliedLog {
     return this.mightRead(user, asked, this.indexes[revision] ?? 0)
   }
 
-  private write(index: number, command: Command): void {
+  private write(index: number, command: Command, judge: Judge | undefined): void {
     const before = this.state
-    const { state, answer, events } = execute(before, command)
+    const free = execute(before, command)
+    const { state, answer, events } = judge?.(command, before, free) ?? free
     this.state = state
     const { revision } = state
     const wrote = revision > before.revision
@@ -114,10 +128,7 @@ export class AppliedLog {
     const applied = { index, atMs: this.nowMs(), command, answer, revision, wrote }
     this.commands.push(applied)
     const tag = tagOf(command)
-    // These rejections have no effect, and the write is resent: by the member if users or roles
-    // changed while it was in flight, or by the client if authentication was enabled in the
-    // meantime.
-    if (tag !== undefined && answer !== 'auth-revision-old' && answer !== 'user-name-empty') {
+    if (tag !== undefined && !resent.has(answer)) {
       const earlier = this.byTag.get(tag)
       const once = earlier === undefined
       assert(once, `operation ${tag} was applied twice, at ${earlier?.index} and ${index}`)

@@ -42,6 +42,10 @@ const rejections = new Set([
   'request-too-large',
   'permission-denied',
   'not-capable',
+  'schema-violation',
+  'schema-conflict',
+  'prefix-quota-exceeded',
+  'prefix-queue-full',
 ])
 
 /**

@@ -8,6 +8,7 @@ import { memberBugs } from './member-bugs.js'
 import { nodeBugs } from './node-bugs.js'
 import type { PlantedBug } from './planted-bug.js'
 import { raftBugs } from './raft-bugs.js'
+import { ruleBugs } from './rule-bugs.js'
 import { scanBugs } from './scan-bugs.js'
 import { shutdownBugs } from './shutdown-bugs.js'
 import { storeBugs } from './store-bugs.js'
@@ -26,6 +27,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...scanBugs,
   ...historyBugs,
   ...archiveBugs,
+  ...ruleBugs,
 ]
 
 /** The default scenario avoids denied and rejected requests, which would not expose most bugs. */

@@ -13,7 +13,9 @@ import { History } from '../check/history.js'
 import { LeaseChecker } from '../check/lease-checker.js'
 import { RaftChecker } from '../check/raft-checker.js'
 import { RevisionInfoChecker } from '../check/revision-info-checker.js'
+import { RuleChecker } from '../check/rule-checker.js'
 import { checkStrictSerializability } from '../check/strict-serializability.js'
+import { Verdicts } from '../check/verdicts.js'
 import { SimulatedClock } from '../simulated-clock.js'
 import { SimulatedBucket } from '../world/bucket.js'
 import { processGroupId } from '../world/endpoint.js'
@@ -29,6 +31,8 @@ import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
 import { type AgreedHash, RecoveryCheck } from './recovery-check.js'
 import { Roster } from './roster.js'
+import { RuleSetter } from './rule-setter.js'
+import { RuleWriter } from './rule-writer.js'
 import { drawScenario, type Scenario } from './scenario.js'
 import { Trace } from './trace.js'
 import { Watcher } from './watcher.js'
@@ -65,6 +69,13 @@ export interface RunCounts {
   readonly infosChecked: number
   /** Rollbacks that created a revision. */
   readonly rollbacks: number
+  /** Writes that were accepted under a schema, that lost a race, and that a schema rejected. */
+  readonly validated: number
+  readonly conflicts: number
+  readonly invalid: number
+  /** Writes that would add to a prefix with a byte quota. */
+  readonly withinQuota: number
+  readonly overQuota: number
   readonly simulatedMs: number
 }
 
@@ -80,6 +91,8 @@ export class ClusterRun {
   private readonly history: History
   private readonly leases: LeaseChecker
   private readonly infos: RevisionInfoChecker
+  private readonly rules = new RuleChecker()
+  private readonly verdicts: Verdicts | undefined
   private readonly members: SimulatedMember[] = []
   private readonly roster: Roster
   private readonly watchers: Watcher[] = []
@@ -113,6 +126,7 @@ export class ClusterRun {
       this.leases.happened(applied)
       this.infos.happened(applied)
     })
+    this.verdicts = scenario.prefixRules ? new Verdicts(this.appliedLog, this.rules) : undefined
     this.history = new History(this.appliedLog)
     const { members, history, appliedLog, leases } = this
     const bucket = new SimulatedBucket(clock, random)
@@ -150,6 +164,7 @@ export class ClusterRun {
   /** Throws on any violation. */
   async run(): Promise<void> {
     const unwatch = [this.raft.watchAll((error) => this.break(error)), this.watchNodes()]
+    if (this.verdicts) unwatch.push(this.verdicts.watchAll((check) => this.guard(check)))
     try {
       await this.suffer()
       const agreed = await this.heal()
@@ -182,6 +197,8 @@ export class ClusterRun {
       rollbacks: this.appliedLog.commands.filter(
         ({ command, wrote }) => rollbackOf(command) && wrote,
       ).length,
+      ...this.rules.counts,
+      invalid: operations.filter(({ error }) => hasCode(error, 'schema-violation')).length,
       simulatedMs: Math.round(this.clock.nowMs()),
     }
   }
@@ -203,6 +220,10 @@ export class ClusterRun {
     }
     if (scenario.stallsDisks) this.beginAsking(new DiskStalls(world))
     if (scenario.usesHistory) this.beginAsking(new Historian(world, this.infos))
+    if (scenario.prefixRules) {
+      this.beginAsking(new RuleSetter(world, this.rules))
+      for (const name of ['r1', 'r2']) this.beginAsking(new RuleWriter(world, name))
+    }
     nemesis.begin()
     this.archive?.begin()
     await this.pass(scenario.faultPhaseMs)
@@ -222,7 +243,7 @@ export class ClusterRun {
       leases,
       scenario,
       roster,
-      audit: () => new Historian(this.world, this.infos).audit(),
+      audit: () => this.audit(),
       archiveCatchesUp: async () => this.archive?.catchUp(),
       clientsEnded: () => this.clients === 0,
       note: (text) => this.trace.add(text),
@@ -230,6 +251,11 @@ export class ClusterRun {
       wait: (reached, limitMs) => this.until(reached, limitMs),
     })
     return healing.check()
+  }
+
+  private async audit(): Promise<void> {
+    await new Historian(this.world, this.infos).audit()
+    if (this.scenario.prefixRules) await new RuleSetter(this.world, this.rules).audit()
   }
 
   private beginAsking(client: { live(): Promise<void> }): void {
@@ -288,7 +314,7 @@ export class ClusterRun {
   private watched({ memberId, stateMachine: machine, clock }: RaftNodeOptions): StateMachine {
     const apply: StateMachine['apply'] = (entries) => {
       this.guard(() => {
-        for (const entry of entries) this.appliedLog.applied(memberId, entry)
+        for (const entry of entries) (this.verdicts ?? this.appliedLog).applied(memberId, entry)
       })
       return machine.apply(entries)
     }

@@ -2,6 +2,7 @@ import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors/err
 import { initialMemberId } from '../../../src/base/ids.js'
 import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
+import { inlineChecker } from '../../../src/schema/index.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
 import type { Release } from '../../../src/store/mvcc/index.js'
 import type { Bound } from '../../support/bound-store.js'
@@ -131,6 +132,7 @@ export class SimulatedMember {
     const drift = (sign * scenario.driftPerThousand) / 1000
     this.machine.start(flags, {
       tuning: this.#tuning(),
+      openSchemaChecker: inlineChecker,
       clockRate: 1 + drift,
       dateOffsetMs: () => drift * this.#world.clock.nowMs() + this.#clockErrorMs(),
       nextTurn: scenario.pausesAmidRequests ? (process) => this.#slowTurn(process) : undefined,

@@ -30,7 +30,7 @@ interface RecoveryContext {
   readonly appliedLog: AppliedLog
   readonly history: History
   readonly leases: LeaseChecker
-  /** Checks the revision info of the converged cluster. */
+  /** Checks the revision info and the rules of the converged cluster. */
   readonly audit: () => Promise<void>
   readonly archiveCatchesUp: () => Promise<void>
   readonly clientsEnded: () => boolean

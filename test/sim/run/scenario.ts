@@ -118,6 +118,8 @@ export interface Scenario {
   readonly disturbsBootstrap: boolean
   /** Whether a client reads revision info and makes rollbacks during the faults. */
   readonly usesHistory: boolean
+  /** Whether prefixes get schemas and quotas. Never drawn: `--rules` adds it to a seed's scenario. */
+  readonly prefixRules?: boolean
   /**
    * An initial member whose wall clock jumps and stays wrong. Ignored unless the cluster keeps three
    * or more members, because the others could not outvote it.

@@ -9,6 +9,7 @@ export interface Simulation {
   readonly members?: number
   readonly steps?: string
   readonly shrink?: boolean
+  readonly rules?: boolean
   readonly twice?: boolean
   readonly trace?: boolean
 }
@@ -21,9 +22,13 @@ export interface Outcome {
   readonly counts?: RunCounts
 }
 
-export function replayCommand({ mode, members, steps, twice }: Simulation, seed: number): string {
+export function replayCommand(
+  { mode, rules, members, steps, twice }: Simulation,
+  seed: number,
+): string {
   const flags = [
     mode && `--${mode}`,
+    rules && '--rules',
     `--seed ${seed}`,
     members && `--members ${members}`,
     steps && `--steps '${steps}'`,

@@ -57,6 +57,12 @@ export class Summary {
         `${sum('leasesExpired')} leases expired, ${sum('denied')} requests denied, ${sum('membersChanged')} membership changes`,
         `${sum('backups')} backups saved, ${sum('infosChecked')} revision infos checked, ${sum('rollbacks')} rollbacks`,
         `${sum('restores')} restores from continuous backups, ${sum('gaps')} gaps reported`,
+        ...(this.simulation.rules
+          ? [
+              `${sum('validated')} writes under a schema, ${sum('invalid')} rejected as invalid, ${sum('conflicts')} races lost`,
+              `${sum('withinQuota')} writes within a quota, ${sum('overQuota')} rejected as over it`,
+            ]
+          : []),
         '',
       ].join('\n'),
     )

@@ -2,6 +2,7 @@ import { compressInline } from '../../../src/archive/format/index.js'
 import { hasCode } from '../../../src/base/errors/errors.js'
 import { isError } from '../../../src/base/runtime/realm.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
+import type { SchemaChecker } from '../../../src/domain/rules/schema-checker.js'
 import type { MemberConfiguration } from '../../../src/member/configuration/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
 import { Member } from '../../../src/member/member.js'
@@ -63,6 +64,7 @@ export interface MachineEvents {
 
 export interface StartOptions {
   readonly tuning?: MemberTuning | undefined
+  readonly openSchemaChecker?: () => SchemaChecker
   /** The speed of the process's clock. Default: 1. */
   readonly clockRate?: number
   /** Returns how far the wall clock is ahead of the true time. */
@@ -176,7 +178,7 @@ export class SimulatedMachine {
     options: StartOptions,
     signal: AbortSignal,
   ): Promise<void> {
-    const { nextTurn } = options
+    const { nextTurn, openSchemaChecker } = options
     const tuning = {
       ...options.tuning,
       partitions: options.tuning?.partitions ?? partitions,
@@ -219,7 +221,7 @@ export class SimulatedMachine {
       write: (line: string) => void this.auditLines.push(JSON.parse(line)),
       close: async () => {},
     })
-    const whole = { ...environment, tuning, signal, onFatal, openAuditOutput }
+    const whole = { ...environment, tuning, signal, onFatal, openAuditOutput, openSchemaChecker }
     await Member.run(configuration, whole, serve).catch((error) =>
       error === failure ? undefined : Promise.reject(error),
     )
