@@ -5,6 +5,7 @@ import { quote } from '../base/encoding/quoting.js'
 import { isTemporary } from '../base/errors/error-kinds.js'
 import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
 import { sleep } from '../base/time/timers.js'
+import { keywordProblems } from '../schema/keyword-problems.js'
 import type { StoreRules } from '../store/index.js'
 import type { ChangeRuleRequest } from '../wire/index.js'
 
@@ -47,7 +48,7 @@ const retryMs = 50
 export class OptionRules {
   readonly #rules: readonly OptionRule[]
 
-  /** @throws MetastoreError `configuration-invalid` for a schema that is not JSON */
+  /** @throws MetastoreError `configuration-invalid` for a schema that is not JSON, or has a typo */
   constructor({ schemas = {}, quotas = {} }: RuleOptions) {
     this.#rules = [
       ...Object.entries(schemas).map(([prefix, schema]) => {
@@ -133,7 +134,10 @@ function jsonOf(schema: unknown, option: string): string {
   }
   try {
     if (typeof schema !== 'object' && typeof schema !== 'boolean') throw new Error(notJson)
-    return JSON.stringify(schema, rejectCode)
+    const json = JSON.stringify(schema, rejectCode)
+    const problems = keywordProblems([JSON.parse(json)])
+    if (problems.length > 0) throw new Error(problems.join('; '))
+    return json
   } catch (error) {
     throw configurationError(`${option}: ${messageOf(error)}`)
   }

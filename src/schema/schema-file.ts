@@ -10,7 +10,8 @@ import { ruleLimits } from '../domain/rules/rule-limits.js'
 import type { SchemaBundle } from '../domain/rules/schema-checker.js'
 import { readDocument } from '../transfer/index.js'
 import { compileBundle } from './bundle.js'
-import { compileSchema, type SchemaSource } from './compile.js'
+import { compileSchema } from './compile.js'
+import { keywordProblems } from './keyword-problems.js'
 
 type Warn = (message: string) => void
 /** Returns a file's content, and may stop once it exceeds `limit` bytes. */
@@ -20,38 +21,40 @@ const maxFileBytes = 16 * 1024 ** 2
 
 const readFromDisk: ReadFile = (path, limit) => buffer(createReadStream(path, { end: limit }))
 
-/** @throws an error that names the file */
-export function compileSchemaFile(
+/**
+ * Warns of misspelled keywords.
+ * @throws an error that names the file
+ */
+export async function compileSchemaFile(
   path: string,
   warn: Warn,
   readFile: ReadFile = readFromDisk,
 ): Promise<ValidateFunction> {
-  return compileSchema(sourceOf(path, warn, readFile))
+  const { validate, documents } = await compileFile(path, warn, readFile)
+  for (const problem of keywordProblems([...documents.values()])) {
+    warn(`schema ${excerpt(path)}: ${problem}`)
+  }
+  return validate
 }
 
 /**
  * Returns the files that compiling reads, root first, in the form that a server stores.
- * @throws an error that names the file
+ * @throws an error that names the file, also for a misspelled keyword
  */
 export async function bundleSchemaFile(
   path: string,
   warn: Warn,
   readFile: ReadFile = readFromDisk,
 ): Promise<SchemaBundle> {
-  const source = sourceOf(path, warn, readFile)
-  const texts = new Map<string, string>()
-  const read = async (location: URL): Promise<unknown> => {
-    const document = await source.read(location)
-    texts.set(fileURLToPath(location), JSON.stringify(document))
-    return document
-  }
-  await compileSchema({ ...source, read })
+  const { documents } = await compileFile(path, warn, readFile)
+  const problems = keywordProblems([...documents.values()])
+  if (problems.length > 0) throw new Error(`schema ${excerpt(path)}: ${problems.join('; ')}`)
   let firstError: unknown
   // The deepest common folder is too deep if a `$ref` leaves it and returns, as `../app/a.json` does.
   for (const folder of foldersAbove(resolve(path))) {
-    const files = [...texts].map(([file, json]) => ({
+    const files = [...documents].map(([file, document]) => ({
       name: relative(folder, file).replaceAll(sep, '/'),
-      json,
+      json: JSON.stringify(document),
     }))
     if (files.some(({ name }) => name.startsWith('../'))) continue
     checkLimits({ files }, path)
@@ -65,16 +68,26 @@ export async function bundleSchemaFile(
   throw firstError
 }
 
-function sourceOf(path: string, warn: Warn, readFile: ReadFile): SchemaSource {
+/** Also returns the parsed files by path, root first. */
+async function compileFile(
+  path: string,
+  warn: Warn,
+  readFile: ReadFile,
+): Promise<{ validate: ValidateFunction; documents: ReadonlyMap<string, unknown> }> {
+  const documents = new Map<string, unknown>()
   const read = async (location: URL): Promise<unknown> => {
     const file = fileURLToPath(location)
     const bytes = await readFile(file, maxFileBytes)
     if (bytes.length > maxFileBytes) {
       throw new Error(`the file exceeds the limit of ${maxFileBytes / 1024 ** 2} MiB`)
     }
-    return readDocument(bytes, file)
+    const document = await readDocument(bytes, file)
+    // Ajv can add "null" to a list of types.
+    documents.set(file, structuredClone(document))
+    return document
   }
-  return { name: path, root: pathToFileURL(resolve(path)), read, warn }
+  const root = pathToFileURL(resolve(path))
+  return { validate: await compileSchema({ name: path, root, read, warn }), documents }
 }
 
 /** From the deepest up. */

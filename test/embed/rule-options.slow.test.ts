@@ -79,6 +79,7 @@ test.each([
   [{ schemas: { 'p/': 'schema.json' } }, /must be a JSON Schema/],
   [{ schemas: { 'p/': v.object({}) } }, /convert a Zod or Valibot schema/],
   [{ schemas: { 'p/': { properties: { a: { pattern: /a/ } } } } }, /plain object/],
+  [{ schemas: { 'p/': { propertis: {} } } }, /"propertis" .*"properties"/],
   [{ quotas: { 'q/': {} } }, /^quotas\["q\/"\]: invalid rule/],
   [{ quotas: { 'q/': { bytes: '5MB' } } }, /^quotas.q\/.bytes: /],
   [{ quotas: { 'q/': { writes: 5 } } }, /unknown option/],

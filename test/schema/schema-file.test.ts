@@ -1,7 +1,7 @@
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { bundleSchemaFile, inlineChecker } from '../../src/schema/index.js'
+import { bundleSchemaFile, compileSchemaFile, inlineChecker } from '../../src/schema/index.js'
 import { checkOf } from './checks.js'
 
 const $schema = 'http://json-schema.org/draft-07/schema#'
@@ -48,4 +48,14 @@ test('rejects what a server could not store', async () => {
   )
   const description = 'x'.repeat(256 * 1024)
   await expect(bundle({ 's.json': { $schema, description } })).rejects.toThrow('limited to 256 KiB')
+})
+
+test('a misspelled keyword is rejected in a stored schema, and is a warning otherwise', async () => {
+  const problem = 'schema s.json: unknown keyword "maximun" (did you mean "maximum"?)'
+  const files = { 's.json': { $schema, $ref: 'b.json' }, 'b.json': { maximun: 50 } }
+  await expect(bundle(files)).rejects.toThrow(problem)
+  const warnings: string[] = []
+  const read = async () => Buffer.from('{"maximun":50}')
+  await compileSchemaFile('s.json', (text) => warnings.push(text), read)
+  expect(warnings).toEqual([problem])
 })

@@ -106,7 +106,17 @@ const mayImport: Record<string, readonly string[]> = {
   'extras/recovery': [...belowMember, ...archive, 'topics/backup', 'member', 'extras/backup'],
   extras: ['archive/writer', 'member', 'extras/backup', 'extras/recovery'],
   system: [...belowMember, 'net/threads', 'member', 'extras', 'schema'],
-  embed: ['system', 'member', 'store', 'store/watch', 'client', 'consensus/driver', 'wire'],
+  embed: [
+    'system',
+    'schema',
+    'transfer/keys',
+    'member',
+    'store',
+    'store/watch',
+    'client',
+    'consensus/driver',
+    'wire',
+  ],
   'embed/testing': ['embed', 'system', 'member', 'consensus/driver', 'consensus/raft'],
   cli: [
     'schema',

@@ -1,5 +1,6 @@
 import { Command, CommanderError, Option } from 'commander'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { suggestion } from '../../base/encoding/suggestion.js'
 import { configurationError } from '../../base/errors/errors.js'
 import { redactUrl } from '../../base/network/redact-url.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
@@ -8,7 +9,6 @@ import {
   obsoleteFlagNames,
   readConfiguration,
   type ServerSetup,
-  suggestion,
 } from '../../member/configuration/index.js'
 import { type CommandDefinition, clientFlags, type ParsedCommand } from './command-definition.js'
 import { completionScript } from './completion.js'

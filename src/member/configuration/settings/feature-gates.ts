@@ -1,5 +1,5 @@
 import { excerpt } from '../../../base/encoding/quoting.js'
-import { suggestion } from '../syntax/suggestion.js'
+import { suggestion } from '../../../base/encoding/suggestion.js'
 import { booleanValue, readValue, readWith, type ValueSchema } from '../syntax/values.js'
 
 /** The feature gates that have an effect. */
