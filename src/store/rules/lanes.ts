@@ -1,7 +1,15 @@
 import { FairBudget } from '../../base/budgets/fair-budget.js'
 import type { ByteString } from '../../base/encoding/bytes.js'
+import type { KeySet } from '../mvcc/key-set.js'
 import { laneFull } from './rule-errors.js'
 import type { QueuedWrite, QueueLoad, WaitingRoom } from './waiting-room.js'
+
+export interface LaneWrite extends QueuedWrite {
+  /** The keys that it could change. */
+  readonly keys?: KeySet
+}
+
+type User = Pick<LaneWrite, 'keys'>
 
 interface Lane {
   /** Held by the write at the head of the queue. */
@@ -10,7 +18,7 @@ interface Lane {
   readonly slot: FairBudget
   readonly load: QueueLoad
   /** The writes that need the lane, wherever they wait. */
-  users: number
+  readonly users: Set<User>
 }
 
 /**
@@ -34,10 +42,11 @@ export class Lanes {
    */
   async run<T>(
     prefixes: readonly ByteString[],
-    write: QueuedWrite,
+    write: LaneWrite,
     work: () => Promise<T>,
   ): Promise<T> {
-    const lanes = new Map(prefixes.map((prefix) => [prefix, this.#join(prefix)]))
+    const user = { ...write }
+    const lanes = new Map(prefixes.map((prefix) => [prefix, this.#join(prefix, user)]))
     const held: FairBudget[] = []
     try {
       for (const [prefix, { head, load }] of lanes) {
@@ -55,8 +64,22 @@ export class Lanes {
       return await work()
     } finally {
       for (const budget of held) budget.release(1)
-      for (const [prefix, lane] of lanes) if (--lane.users === 0) this.#lanes.delete(prefix)
+      for (const [prefix, lane] of lanes) {
+        lane.users.delete(user)
+        if (lane.users.size === 0) this.#lanes.delete(prefix)
+      }
     }
+  }
+
+  isBusy(prefix: ByteString): boolean {
+    return this.#lanes.has(prefix)
+  }
+
+  /** Whether a write that holds or awaits the lane could change one of these keys. */
+  mayChange(prefix: ByteString, keys: KeySet): boolean {
+    const overlaps = (user: User) => keys.ranges.some((range) => user.keys?.overlaps(range))
+    const users = this.#lanes.get(prefix)?.users.values()
+    return users?.some(overlaps) ?? false
   }
 
   /** Rejects the writes that wait for these lanes, or for any. */
@@ -68,15 +91,15 @@ export class Lanes {
     }
   }
 
-  #join(prefix: ByteString): Lane {
+  #join(prefix: ByteString, user: User): Lane {
     const lane = this.#lanes.get(prefix) ?? idleLane()
     this.#lanes.set(prefix, lane)
-    lane.users++
+    lane.users.add(user)
     return lane
   }
 }
 
 function idleLane(): Lane {
   const load = { writes: 0, bytes: 0 }
-  return { head: new FairBudget(1), slot: new FairBudget(1), load, users: 0 }
+  return { head: new FairBudget(1), slot: new FairBudget(1), load, users: new Set() }
 }

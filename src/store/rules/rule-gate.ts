@@ -19,7 +19,6 @@ import { makeRequire } from '../membership/members.js'
 import {
   digestOfSchema,
   digestOfSettings,
-  planWrite,
   type Rule,
   readSettings,
   schemaBytesOf,
@@ -28,12 +27,13 @@ import {
 import { rulesVersion } from '../mvcc/release.js'
 import { checkScan } from '../proposal-rules/scan-limit.js'
 import type { ReplicatedState } from '../replicated-state.js'
-import { planChecks } from './edited-settings.js'
-import { Lanes } from './lanes.js'
+import { type Effect, effectOf, planChecks } from './edited-settings.js'
+import { Lanes, type LaneWrite } from './lanes.js'
 import { noValidator, violationError } from './rule-errors.js'
 import { Turns } from './turns.js'
 import { type QueuedWrite, WaitingRoom } from './waiting-room.js'
 import { WriteRates } from './write-rate.js'
+import { writtenKeys } from './written-keys.js'
 
 const maxAttempts = 20
 
@@ -157,7 +157,8 @@ export class RuleGate {
     const isExempt = options.isPaced === true || command.header?.bypassesPrefixQuotas === true
     if (!isExempt) await this.#takeTokens(write)
     await checkScan(this.#parts, command, options)
-    return (await this.#editsSettings(write)) ? this.#approve(write) : write.submit(command)
+    const effect = await this.#effectOf(write)
+    return this.#needsLanes(command, effect) ? this.#approve(write) : write.submit(command)
   }
 
   async #takeTokens({ command, options, sizeBytes }: GatedWrite<unknown>): Promise<void> {
@@ -185,23 +186,33 @@ export class RuleGate {
     this.#parts.state.keyValues.auth.admit(command, { skipsLeases: true })
   }
 
-  /** Judged by this member's state, so that locks and leased keys never queue. */
-  async #editsSettings({ command, options }: GatedWrite<unknown>): Promise<boolean> {
+  /** Judged by this member's state, so that locks and leased keys need no lane. */
+  async #effectOf({ command, options }: GatedWrite<unknown>): Promise<Effect> {
     const { state, reads } = this.#parts
     const rules = this.#schemasOf(command)
-    if (rules.length === 0) return false
-    const plan = await reads.scan(
-      (share) => state.keyValues.compare(planWrite, { command, rules }, share),
+    if (rules.length === 0) return 'client-keys'
+    return reads.scan(
+      (share) => state.keyValues.compare(effectOf, { command, rules }, share),
       options,
     )
-    return plan.schemas.length > 0
+  }
+
+  /** A write that changes nothing now may do so after the writes in a lane, so it must follow them. */
+  #needsLanes(command: Command, effect: Effect): boolean {
+    if (effect === 'edits') return true
+    const busy = this.#schemasOf(command).filter(({ prefix }) => this.#lanes.isBusy(prefix))
+    if (busy.length === 0) return false
+    if (effect === 'no-edits-yet') return true
+    const keys = writtenKeys(command)
+    return busy.some(({ prefix }) => this.#lanes.mayChange(prefix, keys))
   }
 
   #approve<Response>(write: GatedWrite<Response>): Promise<Response> {
     const { state, reads, memberId } = this.#parts
     const { command, options, sizeBytes } = write
     const prefixes = this.#schemasOf(command).map(({ prefix }) => prefix)
-    return this.#inLanes(prefixes, { ...options, sizeBytes }, async () => {
+    const keys = writtenKeys(command)
+    return this.#inLanes(prefixes, { ...options, sizeBytes, keys }, async () => {
       const { plan, checks } = await reads.scan((share) => {
         // Permissions and rules may have changed during the wait.
         this.#admit(command)
@@ -220,7 +231,7 @@ export class RuleGate {
   /** Repeats `attempt` on the current state while it loses races. Other failures may have had an effect. */
   #inLanes<Response>(
     prefixes: readonly ByteString[],
-    write: QueuedWrite,
+    write: LaneWrite,
     attempt: () => Promise<Response>,
   ): Promise<Response> {
     return this.#lanes.run(prefixes, write, async () => {

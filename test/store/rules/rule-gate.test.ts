@@ -146,9 +146,30 @@ describe('a schema', () => {
     checkerOf(store).before = () => check.promise
     const slow = put(store, 'shop/a', '1')
     await wait(store.put({ key: bytes('shop/discount'), value: bytes('500'), lease }))
+    await wait(store.deleteRange({ key: bytes('shop/discount') }))
     await wait(put(store, 'other', '1'))
     check.resolve()
-    expect((await wait(slow)).header?.revision).toBe(4)
+    expect((await wait(slow)).header?.revision).toBe(5)
+  })
+
+  test('keeps pipelined writes in order, even those that look like no change', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait } = started
+    await wait(put(store, 'shop/a', 'off'))
+    await wait(setSchema(store, 'shop/', shop))
+    const { id: lease } = await wait(store.leaseGrant({ ttl: 60 }))
+    const isUnchanged = [isAtRevision(bytes('shop/a'), 2)]
+    const writes = [
+      put(store, 'shop/a', 'on'),
+      store.txn({ compare: isUnchanged, failure: [putOp('shop/c', 'changed')] }),
+      put(store, 'shop/a', 'off'),
+      put(store, 'shop/t', '1'),
+      store.deleteRange({ key: bytes('shop/t') }),
+      put(store, 'shop/l', 'setting'),
+      store.put({ key: bytes('shop/l'), value: bytes('leased'), lease }),
+    ]
+    await wait(Promise.all(writes))
+    expect(await wait(keysOf(store))).toEqual(['shop/a=off', 'shop/c=changed', 'shop/l=leased'])
   })
 
   test('rejects a write that would leave too much to check', async () => {
