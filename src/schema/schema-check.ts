@@ -103,6 +103,10 @@ function describe(
   else if (error.keyword === 'enum')
     rule = `must be one of ${excerpt(JSON.stringify(allowedValues))}`
   else if (error.propertyName !== undefined) rule = `has a name that ${rule}`
+  const about = (subject: string) => ({
+    message: `${subject} ${rule}`,
+    ...(error.keyword === 'enum' && { redacted: `${subject} must be one of the allowed values` }),
+  })
   for (let length = 1; length <= names.length; length++) {
     const key = names.slice(0, length).join('/')
     const leaf = leaves.get(key)
@@ -115,14 +119,14 @@ function describe(
     ) {
       rule += ' (an integer beyond 2^53 is read as a string)'
     }
-    return { key: leaf.key, foundAt: leaf.key, message: `${quote(prefix + key)}${inner} ${rule}` }
+    return { key: leaf.key, foundAt: leaf.key, ...about(quote(prefix + key) + inner) }
   }
   const path = names.join('/')
   const below = [...leaves].filter(([key]) => key.startsWith(`${path}/`)).map(([, leaf]) => leaf)
   const first = below.find(({ line }) => line !== undefined) ?? below[0]
   // Any other message names a folder, or also the key that requires this one.
   const key = error.keyword === 'required' ? fromText(prefix + path) : undefined
-  return { key, foundAt: first?.key, message: `${quote(prefix + path)} ${rule}` }
+  return { key, foundAt: first?.key, ...about(quote(prefix + path)) }
 }
 
 function placeOf({ line }: CheckedEntry): string {

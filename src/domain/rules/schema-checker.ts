@@ -27,6 +27,8 @@ export interface Violation {
   readonly key: ByteString | undefined
   /** Names the key and the rule, but no value: `"shop/discount" must be <= 50`. */
   readonly message: string
+  /** Replaces a `message` that lists values of the schema, for a caller who may not read that. */
+  readonly redacted?: string | undefined
   /** The setting that `message` names, or one in the folder that it names. Locates it in a file. */
   readonly foundAt?: ByteString | undefined
 }

@@ -25,8 +25,9 @@ export function violationError(report: ViolationReport): MetastoreError {
   const readable = verdict.violations.filter(({ key }) => mayRead(key))
   const parts: string[] = []
   let leftBytes = maxMessageBytes - Buffer.byteLength(start) - countsBytes
-  for (const { message } of readable) {
-    const part = abridge(escapeControls(message), maxViolationBytes)
+  const mayReadSchema = mayRead(undefined)
+  for (const { message, redacted = message } of readable) {
+    const part = abridge(escapeControls(mayReadSchema ? message : redacted), maxViolationBytes)
     leftBytes -= Buffer.byteLength(`${part}; `)
     if (leftBytes < 0) break
     parts.push(part)

@@ -222,6 +222,19 @@ describe('a schema', () => {
     expect(checkerOf(store).checks).toBe(checks)
   })
 
+  test('lists its allowed values only to a caller who may read it', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait } = started
+    const properties = { a1: { enum: ['s3cr3t'] }, a2: { const: 's3cr3t' } }
+    await wait(setSchema(store, 'shop/', { properties }))
+    const asAnn = await wait(enableAuthFor(store, 'shop/a', 'other/'))
+    const txn = { success: [putOp('shop/a1', 'x'), putOp('shop/a2', 'x')] }
+    await expect(wait(store.txn(txn))).rejects.toThrow('must be one of ["s3cr3t"]')
+    await expect(wait(store.txn(txn, asAnn))).rejects.toThrow(
+      /: "shop\/a1" must be one of the allowed values; "shop\/a2" must be equal to constant$/,
+    )
+  })
+
   test('checks no write whose permission was revoked while it waited', async () => {
     await using started = await startWithRules(1)
     const { leader: store, wait, checkerOf } = started

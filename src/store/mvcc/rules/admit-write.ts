@@ -75,9 +75,10 @@ function* requireRoom(
   const used = table.knownBytes(prefix) ?? (yield* countQuotaBytes(write, readable, prefix))
   table.counted(prefix, used)
   if (used + added <= limit) return
+  // With `ignoreValue`, the write's size would reveal the length of a value to a write-only user.
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write needs ${size(added)}; delete keys and compact (metastore compact now), or raise the quota (metastore quota set PREFIX)`,
+    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write does not fit; delete keys and compact (metastore compact now), or raise the quota (metastore quota set PREFIX)`,
   )
 }
 
