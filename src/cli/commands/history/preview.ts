@@ -1,6 +1,7 @@
 // The output that `rollback`, `undo`, `cp` and `mv` share.
 
 import { configurationError } from '../../../base/errors/errors.js'
+import type { RemoteStore } from '../../../client/index.js'
 import { countClientKeys } from '../../../domain/keys/client-keys.js'
 import type { ByteString, Change } from '../../../transfer/index.js'
 import {
@@ -14,6 +15,7 @@ import { counted, drained, printLine, printProblem } from '../../output/printing
 import { SecretScreen } from '../../output/secret-screen.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
+import { rejectMismatch, schemaPrefixes } from '../shared/stored-schemas.js'
 
 type PreviewedCommand = Subcommand<'rollback' | 'undo' | 'cp' | 'mv'>
 
@@ -34,6 +36,8 @@ export class Preview {
   readonly #changes: Change[] = []
   readonly #skipped: ByteString[] = []
   #subject: object = {}
+  /** Keeps only the changes that a schema covers, since a rollback can be large. */
+  #check: { store: RemoteStore; prefixes: readonly ByteString[]; changes: Change[] } | undefined
 
   /** @throws MetastoreError `configuration-invalid` */
   constructor({ name, flags }: PreviewedCommand, process: CommandProcess) {
@@ -47,8 +51,17 @@ export class Preview {
     this.#secrets = new SecretScreen(flags, process)
   }
 
+  /** Makes a dry run check its changes against the stored schemas. Call it before {@link add}. */
+  async useSchemasOf(store: RemoteStore): Promise<void> {
+    if (!this.#flags['dry-run']) return
+    this.#check = { store, prefixes: await schemaPrefixes(store), changes: [] }
+  }
+
   async add(change: Change): Promise<void> {
     this.count.add([change])
+    if (this.#check?.prefixes.some((prefix) => change.key.startsWith(prefix))) {
+      this.#check.changes.push(change)
+    }
     if (this.#flags.json) this.#changes.push(change)
     else await printDiff([this.#secrets.mask(change)], this.#process)
   }
@@ -65,6 +78,7 @@ export class Preview {
     this.#subject = subject
     this.#secrets.printHint()
     for (const warning of warnings) printProblem(this.#process.stderr, warning)
+    if (this.#check) await rejectMismatch(this.#check.store, { changes: this.#check.changes })
     const skipped =
       this.#skipped.length > 0 ? `, ${countClientKeys(this.#skipped, counted)} skipped` : ''
     if (count.total > 0 && !this.#flags['dry-run']) {

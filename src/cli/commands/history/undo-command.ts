@@ -37,6 +37,7 @@ export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): P
   const preview = new Preview(command, process)
   const point = { revision: Math.max(1, revision - 1) }
   return withStore(command, process, async (store) => {
+    await preview.useSchemasOf(store)
     const shown = await readUndoPlan(store, revision)
     if (!(await show(shown, revision, preview))) return
     await getConsent(shown, revision, command, process)

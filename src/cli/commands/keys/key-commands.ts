@@ -1,4 +1,4 @@
-import { rangeOf } from '../../../base/encoding/bytes.js'
+import { rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
@@ -19,6 +19,7 @@ import {
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
+import { rejectMismatch } from '../shared/stored-schemas.js'
 import { rejectSecretNewline } from './secret-newline.js'
 import { typeFilterOf } from './type-filter.js'
 
@@ -78,6 +79,8 @@ export async function runPut(command: Subcommand<'put'>, process: CommandProcess
     }
     if (command.flags['dry-run']) {
       const { count } = await store.range({ key: Buffer.from(key), countOnly: true })
+      const change = { key: toByteString(Buffer.from(key)), after: toByteString(value) }
+      await rejectMismatch(store, { changes: [{ ...change, before: undefined }] })
       const action = `${count > 0 ? 'overwrite' : 'create'} ${quote(key)} with ${counted(value.length, 'byte')}`
       return printPreview({ action, fields: { exists: count > 0 } }, command, process)
     }
@@ -98,8 +101,15 @@ export async function runDelete(
   const reason = reasonOf(command)
   if (flags.prefix) rejectWidePrefixes(command, operands, 'delete')
   if (flags['dry-run']) {
-    const request = { ...selection, countOnly: true }
-    const { count } = await withStore(command, process, (store) => store.range(request))
+    const key = toByteString(Buffer.from(operands[0] ?? ''))
+    const write = flags.prefix
+      ? { changes: [], deletedPrefix: key }
+      : { changes: [{ key, before: undefined, after: undefined }] }
+    const count = await withStore(command, process, async (store) => {
+      const { count } = await store.range({ ...selection, countOnly: true })
+      if (count > 0) await rejectMismatch(store, write)
+      return count
+    })
     if (count === 0) suggestPrefix(command, process)
     const action = `delete ${counted(count, 'key')}`
     return printPreview({ action, fields: { deleted: count } }, command, process)

@@ -36,6 +36,7 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
     const store = transferStoreOf(remote, reason)
     const plan = await planCopy(store, request)
     const { write, canUndo } = await prepareCopy(store, plan, flags)
+    await preview.useSchemasOf(remote)
     for (const change of plan.changes) await preview.add(change)
     for (const key of plan.skipped) await preview.skip(key)
     const [source, destination] = [describeKey(plan.source), describeKey(plan.destination)]

@@ -1,6 +1,5 @@
 import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
-import { fromByteString } from '../../../base/encoding/bytes.js'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
@@ -47,10 +46,10 @@ import { reasonOf, rejectWidePrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
+import { findMismatch } from '../shared/stored-schemas.js'
 import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
 import { ImportWait } from './import-wait.js'
-import { findMismatch } from './stored-schemas.js'
 
 const formats = Object.keys(formatNames).join('|')
 const hints = {
@@ -179,11 +178,8 @@ class ImportRun {
       const entries = [...kept, ...importedEntries(file, plan)]
       rejectProblems(file, 'the schema', schemaProblems(schema, file.prefix ?? '', entries))
     }
-    const mismatch = await findMismatch(store, file, plan)
-    if (mismatch) {
-      const name = `the schema of ${quote(fromByteString(mismatch.prefix).toString())}`
-      rejectProblems(file, name, mismatch.problems)
-    }
+    const mismatch = await findMismatch(store, { changes: plan.changes, file })
+    if (mismatch) rejectProblems(file, mismatch.name, mismatch.problems)
     const { changes } = plan
     const warnings = await importWarnings(changes, {
       prefix: file.prefix,

@@ -173,3 +173,26 @@ test('status warns about full prefixes, and names only those that the user may r
   expect(text).not.toContain(btoa('secret/'))
   expect(text).not.toContain('secret/')
 })
+
+test('a dry run fails if the stored schema would reject its change', async () => {
+  for (const line of ['put shop/n 500', 'put shop/n 5', 'put big/n 99', 'put small/n 1']) {
+    await run(line)
+  }
+  save('s.json', '{"required":["n"],"properties":{"n":{"maximum":50}}}')
+  await run('schema set shop/ ~/s.json')
+  for (const [line, problem] of [
+    ['put shop/n 51', 'must be <= 50'],
+    ['del shop/n', 'is required'],
+    ['del sh --prefix', 'is required'],
+    ['undo 3', 'must be <= 50'],
+    ['rollback shop/ --to 2 --json', 'must be <= 50'],
+    ['cp big/ shop/', 'must be <= 50'],
+    ['mv shop/ new/', 'is required'],
+  ]) {
+    const { code, err } = await run(`${line} --dry-run`)
+    expect([code, err], line).toEqual([1, expect.stringContaining(`"shop/n" ${problem}`)])
+  }
+  for (const line of ['put shop/n 6', 'del big/ --prefix', 'cp small/ shop/']) {
+    expect(await run(`${line} --dry-run`), line).toMatchObject({ code: 0, err: '' })
+  }
+})
