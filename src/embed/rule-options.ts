@@ -7,6 +7,7 @@ import { configurationError, hasCode, messageOf } from '../base/errors/errors.js
 import { sleep } from '../base/time/timers.js'
 import { keywordProblems } from '../schema/keyword-problems.js'
 import type { StoreRules } from '../store/index.js'
+import { emptyLevelProblem, folderOf } from '../transfer/keys/prefix-rule.js'
 import type { ChangeRuleRequest } from '../wire/index.js'
 
 /** The limits of a prefix. Set at least one. */
@@ -48,18 +49,17 @@ const retryMs = 50
 export class OptionRules {
   readonly #rules: readonly OptionRule[]
 
-  /** @throws MetastoreError `configuration-invalid` for a schema that is not JSON, or has a typo */
+  /** @throws MetastoreError `configuration-invalid` for a doubtful prefix or schema */
   constructor({ schemas = {}, quotas = {} }: RuleOptions) {
     this.#rules = [
-      ...Object.entries(schemas).map(([prefix, schema]) => {
-        const option = `schemas[${quote(prefix)}]`
+      ...byFolder('schemas', schemas).map(({ option, prefix, rule: schema }) => {
         const files = [{ name: 'schema.json', json: jsonOf(schema, option) }]
-        return { option, request: { prefix: Buffer.from(prefix), setSchema: { files } } }
+        return { option, request: { prefix, setSchema: { files } } }
       }),
-      ...Object.entries(quotas).map(([prefix, { bytes = 0, writesPerSecond = 0 }]) => ({
-        option: `quotas[${quote(prefix)}]`,
-        request: { prefix: Buffer.from(prefix), setQuota: { bytes, writesPerSecond } },
-      })),
+      ...byFolder('quotas', quotas).map(({ option, prefix, rule }) => {
+        const { bytes = 0, writesPerSecond = 0 } = rule
+        return { option, request: { prefix, setQuota: { bytes, writesPerSecond } } }
+      }),
     ]
   }
 
@@ -102,6 +102,20 @@ export async function removeAllRules(stored: StoreRules): Promise<void> {
     if (schemaBytes > 0) await stored.change({ prefix, removeSchema: true }, asProgram)
     if (quota !== undefined) await stored.change({ prefix, removeQuota: true }, asProgram)
   }
+}
+
+/** Reads `data` as `data/`, so that its rule does not bind `database/`. */
+function byFolder<Rule>(
+  name: string,
+  rules: Readonly<Record<string, Rule>>,
+): { option: string; prefix: Buffer; rule: Rule }[] {
+  return Object.entries(rules).map(([given, rule]) => {
+    const [option, folder] = [`${name}[${quote(given)}]`, folderOf(given)]
+    const isRepeated = folder !== given && Object.hasOwn(rules, folder)
+    const problem = isRepeated ? `it repeats ${quote(folder)}` : emptyLevelProblem(folder)
+    if (problem !== undefined) throw configurationError(`${option}: ${problem}`)
+    return { option, prefix: Buffer.from(folder), rule }
+  })
 }
 
 async function isStored(

@@ -35,6 +35,11 @@ test('the rules bind the program, and a reset leaves only them', async () => {
   await expectRules(server)
 })
 
+test('a prefix without a slash means its folder', async () => {
+  await using server = await createMetastore({ schemas: { p: true }, quotas: { q: { bytes: 1 } } })
+  expect(await prefixesOf(server)).toEqual(['p/', 'q/'])
+})
+
 test('a restart keeps other rules, writes no equal ones, and fails on a violation', async () => {
   await using folder = await temporaryFolder('rules')
   const dataDirectory = join(folder.path, 'data')
@@ -74,7 +79,9 @@ test('members that start together wait until they can set the rules', async () =
 })
 
 test.each([
-  [{ schemas: { p: true } }, /^schemas\["p"\]: .*"\/"/],
+  [{ schemas: { 'p:': true } }, /^schemas\["p:"\]: .*"\/"/],
+  [{ schemas: { 'p//': true } }, /empty level/],
+  [{ quotas: { q: { bytes: 1 }, 'q/': { bytes: 2 } } }, /^quotas\["q"\]: it repeats "q\/"/],
   [{ schemas: { 'p/': { required: true } } }, /^schemas\["p\/"\]: .*invalid JSON Schema/],
   [{ schemas: { 'p/': 'schema.json' } }, /must be a JSON Schema/],
   [{ schemas: { 'p/': v.object({}) } }, /convert a Zod or Valibot schema/],
