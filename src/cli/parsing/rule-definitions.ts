@@ -49,7 +49,7 @@ const quota = {
       name: 'set',
       summary: "Set a prefix's quota",
       details:
-        'Replaces both limits, so an omitted one becomes unlimited. Authentication requires the root role.',
+        'An omitted limit is kept, and "none" removes one. Authentication requires the root role.',
       operands: [prefix],
       flags: [
         flag('--bytes <size>', 'Limit on current values and history, such as 50MB or 2GiB'),

@@ -47,7 +47,7 @@ export function noValidator(prefix: ByteString): MetastoreError {
 
 export function rateQueueFull(prefix: ByteString, rate: number): MetastoreError {
   const allowed = `${rate} ${rate === 1 ? 'write' : 'writes'} per second`
-  const message = `too many writes are waiting for ${quotePrefix(prefix)}, which allows ${allowed}; slow down, or raise the quota (metastore quota set PREFIX)`
+  const message = `too many writes are waiting for ${quotePrefix(prefix)}, which allows ${allowed}; slow down, or have root raise the quota (metastore quota set PREFIX --writes RATE)`
   return new MetastoreError('prefix-queue-full', message)
 }
 

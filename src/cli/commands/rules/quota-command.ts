@@ -20,7 +20,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
 import { openPrefixError, rejectUnsetLevel } from '../shared/prefix-guards.js'
-import { quotaOf } from './quota-flags.js'
+import { changedQuota, quotaChangeOf } from './quota-flags.js'
 
 /** Measuring the usage can take a scan of the key index. */
 const usageTimeoutMs = 30_000
@@ -30,18 +30,20 @@ export function setQuota(command: Subcommand<'quota set'>, process: CommandProce
   const [name = ''] = command.operands
   rejectUnsetLevel(command, name)
   if (!name.endsWith('/') && !command.flags.force) throw openPrefixError(command.name, name)
-  const [prefix, quota, reason] = [Buffer.from(name), quotaOf(command.flags), reasonOf(command)]
+  const [prefix, limits, reason] = [
+    Buffer.from(name),
+    quotaChangeOf(command.flags),
+    reasonOf(command),
+  ]
   const warn = (text: string) => printProblem(process.stderr, `warning: ${text}`)
   const run = async (store: RemoteStore) => {
-    const dropped = droppedLimit((await findQuota(store, prefix))?.quota, quota)
+    const quota = changedQuota((await findQuota(store, prefix))?.quota, limits)
     const change = `the quota of ${quote(name)} to ${describeLimits(quota)}`
     if (command.flags['dry-run']) {
-      if (dropped) warn(`this would remove the limit ${dropped}; pass both flags to keep it`)
       const preview = { action: `set ${change}`, fields: limitsJson(prefix, quota) }
       return printPreview(preview, command, process)
     }
     await changeRule(store, { prefix, setQuota: quota }, { reason })
-    if (dropped) warn(`removed the limit ${dropped}; pass both flags to have both limits`)
     // The quota is set by now, so a failure to measure it must not fail the command.
     const measured = quota.bytes > 0 && (await findQuota(store, prefix, true).catch(() => false))
     if (typeof measured !== 'object') {
@@ -103,13 +105,4 @@ function describeLimits({ bytes, writesPerSecond }: PrefixQuota): string {
   const rate =
     writesPerSecond > 0 ? `${counted(writesPerSecond, 'write')} per second` : 'unlimited writes'
   return `${size} and ${rate}`
-}
-
-/** Returns the flag of the limit that `next` lacks. It always has the other one. */
-function droppedLimit(previous: PrefixQuota | undefined, next: PrefixQuota): string | undefined {
-  if (previous?.bytes && !next.bytes) return `--bytes ${previous.bytes}`
-  if (previous?.writesPerSecond && !next.writesPerSecond) {
-    return `--writes ${previous.writesPerSecond}/s`
-  }
-  return undefined
 }

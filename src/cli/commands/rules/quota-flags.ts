@@ -9,8 +9,11 @@ interface QuotaFlags {
 
 const sizePattern = /^(\d{1,16})(?:\.(\d{1,16}))? ?(?:([kmgt])(i)?b|b)?$/i
 
+/** A limit is undefined to keep it, and 0 to remove it. */
+type QuotaChange = Readonly<Record<keyof PrefixQuota, number | undefined>>
+
 /** @throws MetastoreError `configuration-invalid` */
-export function quotaOf({ bytes, writes }: QuotaFlags): PrefixQuota {
+export function quotaChangeOf({ bytes, writes }: QuotaFlags): QuotaChange {
   if (bytes === undefined && writes === undefined) {
     throw configurationError('quota set: missing a limit, such as --bytes 50MB or --writes 200/s')
   }
@@ -20,16 +23,25 @@ export function quotaOf({ bytes, writes }: QuotaFlags): PrefixQuota {
   }
 }
 
+/** @throws MetastoreError `configuration-invalid` if no limit would remain */
+export function changedQuota(previous: PrefixQuota | undefined, change: QuotaChange): PrefixQuota {
+  const bytes = change.bytes ?? previous?.bytes ?? 0
+  const writesPerSecond = change.writesPerSecond ?? previous?.writesPerSecond ?? 0
+  if (bytes > 0 || writesPerSecond > 0) return { bytes, writesPerSecond }
+  throw configurationError('quota set: no limit would remain; use "metastore quota remove PREFIX"')
+}
+
 /** Rejects 0, which a user may mean as "no writes" but the server reads as unlimited. */
 function limitOf(
   name: string,
   text: string | undefined,
   parse: (text: string) => number,
   expected: string,
-): number {
-  if (text === undefined) return 0
+): number | undefined {
+  if (text === undefined) return undefined
+  if (text === 'none') return 0
   const limit = parse(text)
-  if (limit === 0) throw configurationError(`--${name}: must be at least 1; omit it for no limit`)
+  if (limit === 0) throw configurationError(`--${name}: must be at least 1, or "none" for no limit`)
   if (Number.isSafeInteger(limit)) return limit
   const problem = Number.isNaN(limit) ? `be ${expected}` : `be at most ${Number.MAX_SAFE_INTEGER}`
   throw configurationError(`--${name}: must ${problem}, not ${quote(text)}`)

@@ -78,7 +78,7 @@ function* requireRoom(
   // With `ignoreValue`, the write's size would reveal the length of a value to a write-only user.
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write does not fit; delete keys and compact (metastore compact now), or raise the quota (metastore quota set PREFIX)`,
+    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write does not fit; root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix`,
   )
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { quotaOf } from '../../../../src/cli/commands/rules/quota-flags.js'
+import { quotaChangeOf } from '../../../../src/cli/commands/rules/quota-flags.js'
 
 test.each([
   ['1', 1],
@@ -11,11 +11,11 @@ test.each([
   ['2TB', 2e12],
   ['9007199254740991', Number.MAX_SAFE_INTEGER],
 ])('--bytes %s', (bytes, expected) => {
-  expect(quotaOf({ bytes, writes: undefined })).toEqual({ bytes: expected, writesPerSecond: 0 })
+  expect(quotaChangeOf({ bytes, writes: undefined })).toEqual({ bytes: expected })
 })
 
 test.each(['200', '200/s'])('--writes %s', (writes) => {
-  expect(quotaOf({ bytes: undefined, writes })).toEqual({ bytes: 0, writesPerSecond: 200 })
+  expect(quotaChangeOf({ bytes: undefined, writes })).toEqual({ writesPerSecond: 200 })
 })
 
 test.each([
@@ -28,5 +28,5 @@ test.each([
   [{ bytes: '9008TB' }, 'must be at most'],
   [{ writes: '9007199254740992' }, 'must be at most'],
 ])('rejects %j', (flags, text) => {
-  expect(() => quotaOf(flags)).toThrow(text)
+  expect(() => quotaChangeOf(flags)).toThrow(text)
 })

@@ -98,8 +98,10 @@ test('a quota is set, replaced, listed and removed', async () => {
     '',
   ])
   const { err } = await run('quota set data/ --bytes 500')
-  expect(err).toContain('removed the limit --writes 200/s')
   expect(err).toContain('already at its quota')
+  expect(await json('quota list')).toMatchObject([{ bytes: 500, writesPerSecond: 200 }, {}])
+  await run('quota set data/ --writes none')
+  expect(await run('quota set data/ --bytes none')).toEqual(failure(2, 'no limit would remain'))
   expect(await json('quota list')).toEqual([
     { prefix: 'data/', bytes: 500, usedBytes: 512 },
     { prefix: 'jobs', writesPerSecond: 5 },
