@@ -46,7 +46,14 @@ export async function changeRule(
   request: Partial<ChangeRuleRequest>,
   { signal, reason }: Options = {},
 ): Promise<void> {
-  await rpc.call(RulesService.change, request, { signal, reason }).catch(explainUnimplemented)
+  const change = rpc.call(RulesService.change, request, { signal, reason })
+  await change.catch(explainUnimplemented).catch(explainDenial)
+}
+
+function explainDenial(error: unknown): never {
+  if (!hasCode(error, 'permission-denied')) throw error
+  const message = `${error.message}; changing a schema or a quota needs the root role`
+  throw new MetastoreError(error.code, message, { cause: error })
 }
 
 function explainUnimplemented(error: unknown): never {

@@ -19,6 +19,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
 import { confirm } from '../shared/prompts.js'
+import { explainRuleRejection } from '../shared/rule-rejection.js'
 import { suggestBackup } from './backup-advice.js'
 import { Preview } from './preview.js'
 import { readUndoPlan } from './undo-reading.js'
@@ -115,7 +116,7 @@ async function write(
   for (let attempt = 1; plan.changes.length > 0; attempt++) {
     const apply = await prepareAtomicWrite(transferStoreOf(store, reason), plan.changes)
     try {
-      return { plan, written: await apply() }
+      return { plan, written: await apply().catch(explainRuleRejection) }
     } catch (error) {
       if (!(error instanceof WriteConflict)) throw error
       if (!force || attempt === maxForcedAttempts) throw conflictError(error, force)

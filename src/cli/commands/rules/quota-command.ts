@@ -1,7 +1,8 @@
 import { toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
-import { MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { changeRule, listRules, type RemoteStore } from '../../../client/index.js'
+import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import type { PrefixQuota } from '../../../wire/index.js'
 import { describeKey } from '../../output/diff-printing.js'
 import { printPreview } from '../../output/dry-run.js'
@@ -80,7 +81,7 @@ export function removeQuota(
   const [name = ''] = command.operands
   const [prefix, reason] = [Buffer.from(name), reasonOf(command)]
   const [subject, fields] = [`the quota of ${quote(name)}`, { prefix: name }]
-  return withStore(command, process, async (store) => {
+  const remove = async (store: RemoteStore) => {
     if (!command.flags['dry-run']) {
       await changeRule(store, { prefix, removeQuota: true }, { reason })
       return printResult([`Removed ${subject}`], fields, command, process)
@@ -89,7 +90,18 @@ export function removeQuota(
       throw new MetastoreError('rule-not-found', `${quote(name)} has no quota`)
     }
     return printPreview({ action: `remove ${subject}`, fields }, command, process)
-  })
+  }
+  return withStore(command, process, (store) =>
+    remove(store).catch((error: unknown) => suggestFolder(error, store, name)),
+  )
+}
+
+async function suggestFolder(error: unknown, store: RemoteStore, name: string): Promise<never> {
+  const folder = folderOf(name)
+  if (!hasCode(error, 'rule-not-found') || folder === name) throw error
+  if ((await findQuota(store, Buffer.from(folder))) === undefined) throw error
+  const message = `${error.message} (did you mean ${quote(folder)}?)`
+  throw new MetastoreError(error.code, message, { cause: error })
 }
 
 async function findQuota(

@@ -1,7 +1,7 @@
-import { toByteString } from '../../../base/encoding/bytes.js'
+import { rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { changeRule, getSchema, listRules } from '../../../client/index.js'
+import { changeRule, getSchema, listRules, type RemoteStore } from '../../../client/index.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { describeKey } from '../../output/diff-printing.js'
 import { printPreview } from '../../output/dry-run.js'
@@ -32,6 +32,7 @@ export async function setSchema(
   const subject = `the schema of ${quote(name)}`
   const fields = { prefix: name, files: files.map((file) => file.name) }
   await withStore(command, process, async (store) => {
+    if (await isEmpty(store, name)) warn(`${quote(name)} has no keys; check the prefix for a typo`)
     if (command.flags['dry-run']) {
       const { checkStoredSettings } = await import('./stored-settings.js')
       await checkStoredSettings(store, name, { files })
@@ -40,6 +41,16 @@ export async function setSchema(
     await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch(listViolations)
     return printResult([`Set ${subject}`], fields, command, process)
   })
+}
+
+/** False if the caller may not read the prefix, so that the change reports what it needs. */
+async function isEmpty(store: RemoteStore, prefix: string): Promise<boolean> {
+  try {
+    return (await store.range({ ...rangeOf(prefix), countOnly: true })).count === 0
+  } catch (error) {
+    if (hasCode(error, 'permission-denied')) return false
+    throw error
+  }
 }
 
 /** Puts each violation on its own line. Separators within quotes belong to a key or a pattern. */

@@ -16,6 +16,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { Preview } from '../history/preview.js'
 import { withStore } from '../shared/client-flags.js'
 import { confirm } from '../shared/prompts.js'
+import { explainRuleRejection } from '../shared/rule-rejection.js'
 import { explainPairError, pairRequestOf } from './pair-flags.js'
 
 type CopyCommand = Subcommand<'cp' | 'mv'>
@@ -44,9 +45,11 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
     const warnings = plan.warnings.map((warning) => `warning: ${warning}`)
     if (!(await preview.summarize({ subject, ifEmpty, warnings }))) return
     if (!flags.yes) await confirm(name, `${ask} ${source} to ${destination}?`, process)
-    const revision = await write().catch((error: unknown) => {
-      throw withOutcome(store, error)
-    })
+    const revision = await write()
+      .catch(explainRuleRejection)
+      .catch((error: unknown) => {
+        throw withOutcome(store, error)
+      })
     const summary = `${done} ${source} to ${destination} (new revision ${revision})`
     const outcome = { ...preview.count.toJSON(), revision }
     if (!canUndo) return preview.finish(summary, outcome)

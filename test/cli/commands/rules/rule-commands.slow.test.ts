@@ -39,7 +39,7 @@ test('a schema is set with its files, printed, listed and removed', async () => 
   expect(await run('schema set shop ~/shop.yaml')).toEqual({
     code: 0,
     out: 'Set the schema of "shop/"\n',
-    err: '',
+    err: expect.stringContaining('"shop/" has no keys'),
   })
   await run('quota set data/ --writes 5')
   expect(await run('put shop/discount 500')).toEqual(failure(1, '"shop/discount" must be <= 50'))
@@ -107,6 +107,8 @@ test('a quota is set, replaced, listed and removed', async () => {
     { prefix: 'jobs', writesPerSecond: 5 },
   ])
   expect(await run('put data/k 1')).toEqual(failure(1, 'the quota of "data/" is exceeded'))
+  expect(await run('quota remove data')).toEqual(failure(1, 'did you mean "data/"?'))
+  expect((await run('quota remove other')).err).toMatch(/has no quota\n$/)
   expect((await run('quota remove data/')).out).toBe('Removed the quota of "data/"\n')
   expect((await run('put data/k 1')).code).toBe(0)
 })
@@ -158,7 +160,10 @@ test('status warns about full prefixes, and names only those that the user may r
     await run(`quota set ${prefix} --bytes 280`)
   }
   await turnOnAuth(served.member.store)
-  expect(await run('quota remove ann/ --user ann:hers')).toEqual(failure(1, 'permission denied'))
+  save('s.json', '{}')
+  for (const line of ['quota remove ann/', 'schema set secret/ ~/s.json']) {
+    expect(await run(`${line} --user ann:hers`), line).toEqual(failure(1, 'needs the root role'))
+  }
   const details = async (user: string) => {
     const { healthy, findings } = await json(`status --user ${user}`)
     expect(healthy).toBe(true)
@@ -176,12 +181,12 @@ test('status warns about full prefixes, and names only those that the user may r
   expect(text).not.toContain('secret/')
 })
 
-test('a dry run fails if the stored schema would reject its change', async () => {
+test('a change that the stored schema rejects fails its dry run, and says that nothing changed', async () => {
   for (const line of ['put shop/n 500', 'put shop/n 5', 'put big/n 99', 'put small/n 1']) {
     await run(line)
   }
   save('s.json', '{"required":["n"],"properties":{"n":{"maximum":50}}}')
-  await run('schema set shop/ ~/s.json')
+  expect(await run('schema set shop/ ~/s.json')).toMatchObject({ code: 0, err: '' })
   for (const [line, problem] of [
     ['put shop/n 51', 'must be <= 50'],
     ['del shop/n', 'is required'],
@@ -193,6 +198,9 @@ test('a dry run fails if the stored schema would reject its change', async () =>
   ]) {
     const { code, err } = await run(`${line} --dry-run`)
     expect([code, err], line).toEqual([1, expect.stringContaining(`"shop/n" ${problem}`)])
+  }
+  for (const line of ['undo 3', 'rollback shop/ --to 2', 'cp big/ shop/', 'mv shop/ new/']) {
+    expect((await run(`${line} --yes`)).err, line).toMatch(/"shop\/n" .*\n.*nothing was changed\n$/)
   }
   for (const line of ['put shop/n 6', 'del big/ --prefix', 'cp small/ shop/']) {
     expect(await run(`${line} --dry-run`), line).toMatchObject({ code: 0, err: '' })
