@@ -506,6 +506,16 @@ describe('the benchmark', () => {
     longTestMs,
   )
 
+  test(
+    'fills the rows of the prefix rules',
+    async () => {
+      const { markdown, failures } = await smallBench('memory', 'prefix rules', 0)
+      expect(failures).toEqual([])
+      expect(figures(markdown)).toEqual(Array(6).fill(expect.stringMatching(/^[\d,.]+/)))
+    },
+    longTestMs,
+  )
+
   test('fills the topic creation rows', async () => {
     const { markdown, failures } = await smallBench('level', 'topics: create', 0)
     expect(failures).toEqual([])

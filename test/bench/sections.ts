@@ -18,6 +18,7 @@ import { neighbourSteps } from './rows/neighbour-rows.js'
 import { quietGroups } from './rows/quiet-rows.js'
 import { recordBackupGroups } from './rows/record-backup-rows.js'
 import { requestCostGroup } from './rows/request-cost-rows.js'
+import { ruleGroup } from './rows/rule-rows.js'
 import { topicGroup } from './rows/topic-rows.js'
 
 /** One table of the results. */
@@ -44,6 +45,7 @@ export function allSections(
     { name: 'quiet cluster', groups: quietGroups(agingWrites) },
     { name: 'empty server', groups: [...callGroups(agingWrites), clientGroup, configGroup] },
     { name: 'TLS and users', groups: accessGroups },
+    { name: 'prefix rules', groups: [ruleGroup] },
     { name: 'I/O threads', groups: [ioThreadGroup] },
     { name: 'noisy neighbour', groups: [standalone(neighbourSteps)] },
     ...(keys === 0 ? [] : largeStores),
