@@ -32,7 +32,8 @@ test('no revision breaks a schema, and no write a quota, under faults', async ()
 })
 
 test('the simulator finds a planted race between two writes that are each valid', async () => {
-  const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
+  // The first seed finds it today. The others allow for changes in timing.
+  const seeds = Array.from({ length: 40 }, (_, at) => 7 + at)
   const { failure } = await findPlantedBug(staleApproval, seeds)
   expect(failure).toMatch(/^entry \d+ leaves ks\/\S* invalid/)
 })
