@@ -162,7 +162,7 @@ describe.concurrent('a job that runs out of work', () => {
     expect(await run(`127.0.0.1:${port}`)).toEqual([0, 'started with 20\n'])
   })
 
-  test('proves nothing with a failing exit code', async () => {
+  test('halts a change at the second failing exit code', async () => {
     const { client, put, run, expire } = program(
       'failing',
       'if (!config.value.pool) process.exitCode = 3',
@@ -170,10 +170,12 @@ describe.concurrent('a job that runs out of work', () => {
     const modRevision = await put(10)
     await run()
     await put(0)
-    expect(await run()).toEqual([3, 'started with 0\n'])
-    await expire()
+    for (const _attempt of ['first', 'second']) {
+      expect(await run()).toEqual([3, 'started with 0\n'])
+      await expire()
+    }
     expect(await run()).toEqual([0, 'started with 10\n'])
     const { stable, trial } = await recordOf(client)
-    expect([stable.state.marks, trial.lost > 0]).toEqual([[{ keys: 1, modRevision }], true])
+    expect([stable.state.marks, trial.stage.name]).toEqual([[{ keys: 1, modRevision }], 'halted'])
   })
 })
