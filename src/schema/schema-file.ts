@@ -81,10 +81,9 @@ async function compileFile(
     if (bytes.length > maxFileBytes) {
       throw new Error(`the file exceeds the limit of ${maxFileBytes / 1024 ** 2} MiB`)
     }
-    const document = await readDocument(bytes, file)
-    // Ajv can add "null" to a list of types.
-    documents.set(file, structuredClone(document))
-    return document
+    // Ajv gets its own copy, because it can add "null" to a list of types.
+    documents.set(file, await readDocument(bytes, file))
+    return readDocument(bytes, file)
   }
   const root = pathToFileURL(resolve(path))
   return { validate: await compileSchema({ name: path, root, read, warn }), documents }
