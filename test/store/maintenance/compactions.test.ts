@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { unguarded } from '../../../src/base/disk/disk-guard.js'
@@ -74,6 +75,8 @@ test('a physical compaction interrupted by shutdown fails', async () => {
   const physical = rejection(store.compact({ revision: 3, physical: true }))
   await waitFor('the compaction is applied', isCompacted)
   const closing = store.close()
+  // The memory engine does no I/O, so by the next turn the shutdown waits only for the sweep.
+  await setImmediate()
   goOn()
   expect(await physical).toBe('server-stopped')
   await closing

@@ -123,13 +123,13 @@ class Versions {
 test.each(['memory', 'level'] as const)(
   'plans and counts match what writes do, also on a member that sweeps and restarts: %s',
   async (kind) => {
-    const commands = new RandomCommands(cases(kind.length))
+    const commands = new RandomCommands(kind.length)
     const state = await openState()
     const versions = new Versions()
     const results = new Set<string>()
     const other = await StateHarness.open(kind)
     try {
-      for (let round = 0; round < cases(400); round++) {
+      for (let round = 0; round < Math.max(400, cases(400)); round++) {
         const command = await commands.next(state)
         const plan = await planOf(state, command)
         const entry = await approved(state, command)
