@@ -56,7 +56,7 @@ test('only programs that saw a lost write notice a recovery', { timeout }, async
     recover: () => Promise<unknown>,
   ) {
     const key = `${prefix}${kind}`
-    const released = await client.lock(`${kind}-released`, long)
+    const released = await client.lock(`released-${kind}`, long)
     const expectLost = await startWatchers(on(witness), key, await client.put(kind, 'kept'))
     await expectLost(['kept'], `before ${kind}`)
     // A linearizable read shows that the member which survives has every write so far.
@@ -74,7 +74,7 @@ test('only programs that saw a lost write notice a recovery', { timeout }, async
     await writeAndWatch(`after ${kind}`)
     await expectLost(['kept', 'lost', ended], `watchers that saw a lost write, after ${kind}`)
     await expect.poll(() => taken.lost.aborted, patience).toBe(true)
-    await expect.poll(() => keysOf(`${kind}-released`), patience).toEqual([])
+    await expect.poll(() => keysOf(`released-${kind}`), patience).toEqual([])
     await expect.poll(() => client.get('service'), patience).toBe(kind)
   }
 
