@@ -10,6 +10,7 @@ import {
   longElectionTimeoutFlags,
 } from '../../support/cluster-processes.js'
 import { Prometheus } from '../../support/prometheus.js'
+import { runLine } from '../../support/run-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 
 interface Dashboard {
@@ -68,6 +69,7 @@ test('the dashboard and the alerts work on a cluster that loses a member', async
     flags: ['--backup-directory', backups, '--backup-continuous', ...longElectionTimeoutFlags],
   })
   await using client = connect(endpoints)
+  await runLine('quota set data/ --bytes 1MB', { ETCDCTL_ENDPOINTS: String(endpoints) })
   await client.topics.create('events', { replicas: 3 })
   await using producer = client.topics.producer('events')
 
