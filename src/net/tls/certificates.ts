@@ -6,6 +6,7 @@ import { isIP } from 'node:net'
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
+  cryptoProvider,
   ExtendedKeyUsage,
   ExtendedKeyUsageExtension,
   type Extension,
@@ -18,6 +19,9 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from '@peculiar/x509'
+
+// The library would take the global, which has no `subtle` in Jest's jsdom environment.
+cryptoProvider.set(webcrypto)
 
 /** A certificate and its private key, as PEM. */
 export interface Identity {
