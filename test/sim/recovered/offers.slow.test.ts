@@ -121,9 +121,12 @@ test.each(['recovered', 'given up'])(
     const { cluster } = site
     cluster.wipeDisk('b')
     expect(await site.recover('b')).toMatchObject({ action: 'seed', source: 'backup' })
+    // Otherwise, a may archive its write, and the seed then rightly starts with it.
+    cluster.bucket.isUnreachable = (name) => name === 'a'
     site.launch('a', 'b')
     await cluster.advance(settleMs)
     cluster.kill('a')
+    cluster.bucket.isUnreachable = () => false
     await cluster.advance(settleMs)
     expect(cluster.machine('b').port?.urls).toBeUndefined()
     if (fate === 'recovered') await site.recover('a')
