@@ -32,6 +32,8 @@ export class SimulatedBroker {
   readonly #sizes: StorageSizes
   #groups: PartitionGroups | undefined
   #shouldRun = false
+  /** When each group last began to rebuild. */
+  readonly #rebuildStartsMs = new Map<bigint, number>()
 
   constructor(world: TopicWorld, name: string, cluster: readonly string[], sizes: StorageSizes) {
     this.name = name
@@ -74,6 +76,14 @@ export class SimulatedBroker {
   /** Undefined until the running member has opened its partitions. */
   get groups(): PartitionGroups | undefined {
     return this.#groups
+  }
+
+  /** How long the oldest rebuild has been running, or 0. */
+  get rebuildingMs(): number {
+    const running = [...this.#rebuildStartsMs].filter(
+      ([id]) => this.#groups?.status(id)?.condition === 'rebuilding',
+    )
+    return Math.max(0, ...running.map(([, startMs]) => this.#world.clock.nowMs() - startMs))
   }
 
   /** Runs the member, and restarts it whenever it exits, until {@link kill}. */
@@ -134,6 +144,7 @@ export class SimulatedBroker {
     groups.onConditionChange((id, condition, { file, reason }) => {
       const event = condition === 'healthy' ? 'rebuilds finished' : `reports of ${condition}`
       world.count(event, `${this.name} ${toHexId(id)} ${file}: ${reason}`)
+      if (condition === 'rebuilding') this.#rebuildStartsMs.set(id, world.clock.nowMs())
       if (condition !== 'healthy') this.#checkReport(id, condition, `${file}: ${reason}`)
     })
     return groups

@@ -14,6 +14,9 @@ import { type TopicWorld, topicName } from './topic-world.js'
 /** Every partition keeps this many replicas, so one damaged member is always a minority. */
 export const replicationFactor = 3
 
+/** A replica that reaches no intact majority for 10 s counts as lost, so faults end well before that. */
+const longestDisturbedRebuildMs = 4000
+
 /** Injects faults and changes topics, one step at a time. */
 export class TopicNemesis {
   readonly #world: TopicWorld
@@ -38,6 +41,8 @@ export class TopicNemesis {
     const world = this.#world
     const broker = world.pick(this.#brokers)
     await this.#damage.check()
+    if (this.#brokers.some((each) => each.rebuildingMs > longestDisturbedRebuildMs))
+      return this.calm()
     if (world.oneIn(3)) this.#damage.copy(broker)
     if (world.oneIn(2)) this.calm()
     if (this.#damage.victim === undefined && world.oneIn(2)) {
