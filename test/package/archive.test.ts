@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import {
   chmodSync,
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -17,7 +18,7 @@ import { s3Variables } from '../support/s3-variables.js'
 import { StartedProcess } from '../support/started-process.js'
 import { commandsToProduction, followProductionPage } from './production-page.js'
 import { emptyProject, type Project } from './project.js'
-import { projectRoot } from './user.js'
+import { projectRoot, runtimeBin } from './user.js'
 
 const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'))
 const platform = `${process.platform}-${process.arch}`
@@ -29,7 +30,12 @@ let etcd: string
 
 beforeAll(async () => {
   project = await emptyProject()
-  execFileSync(process.execPath, ['--import', 'tsx', 'scripts/release-bundle.ts', project.path], {
+  // The build rejects a Node that needs a distribution's libraries, or that has lost its license.
+  const isPortable =
+    !process.config.variables.node_shared_openssl &&
+    existsSync(join(process.execPath, '../../LICENSE'))
+  const node = isPortable ? process.execPath : join(runtimeBin('node'), 'node')
+  execFileSync(node, ['--import', 'tsx', 'scripts/release-bundle.ts', project.path], {
     cwd: projectRoot,
   })
 

@@ -3,10 +3,10 @@ import { delimiter, join } from 'node:path'
 
 export const projectRoot = join(import.meta.dirname, '..', '..')
 
-/** Returns the `bin` folder of `bun` or `deno`. */
+/** Returns the `bin` folder of `node`, `bun` or `deno`. */
 export function runtimeBin(name: string): string {
   const bin = join(projectRoot, '.runtimes', name, 'bin')
-  if (!existsSync(bin)) throw new Error(`${bin} is missing: run .ci/install-runtimes bun-and-deno`)
+  if (!existsSync(bin)) throw new Error(`${bin} is missing: run .ci/install-runtimes package`)
   return bin
 }
 
