@@ -5,7 +5,7 @@ import type { CallContext } from '../../net/rpc/call-context.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'
-import { KvService } from '../../wire/generated/services.js'
+import { AuthService, KvService } from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
 import { type MethodRow, methodRows } from '../../wire/methods.js'
 import { identity, methodPermissions } from './permissions.js'
@@ -104,6 +104,7 @@ export function lacksLeader(raft: { readonly leaderId: bigint }): boolean {
 
 /** Consecutive leaderless election timeouts before streams that require a leader are aborted. */
 const maxElectionTimeouts = 3
+const loginChecksPerElectionTimeout = 4
 
 /**
  * Rejects requests with `hasleader: true` metadata while there is no leader, and aborts such
@@ -129,6 +130,7 @@ class LeaderRequirement {
         const hasLeader = !this.#lacksLeader()
         if (!hasLeader && kind !== 'bidi-stream') throw new MetastoreError('no-leader')
         if (kind !== 'unary') this.#addStream(context)
+        if (path === AuthService.authenticate.path) this.#abortLoginWithoutLeader(context)
         if (hasLeader) return undefined
         return this.#options.store.untilElected({ signal: context.signal })
       },
@@ -137,6 +139,21 @@ class LeaderRequirement {
 
   #lacksLeader(): boolean {
     return lacksLeader(this.#options.store.getRaftStatus())
+  }
+
+  /**
+   * A client sends nothing else until it has logged in. If its login waited for a leader that was
+   * lost meanwhile, it could not tell this member from one that is down.
+   */
+  #abortLoginWithoutLeader(context: CallContext): void {
+    const { clock, electionTimeoutMs } = this.#options
+    const checkLater = (): Timer =>
+      clock.schedule(electionTimeoutMs / loginChecksPerElectionTimeout, () => {
+        if (this.#lacksLeader()) context.abort(new MetastoreError('no-leader'))
+        else timer = checkLater()
+      })
+    let timer = checkLater()
+    context.onEnd(() => timer.cancel())
   }
 
   #addStream(context: CallContext): void {

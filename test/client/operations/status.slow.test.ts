@@ -23,16 +23,17 @@ test('a password login tells a missing quorum from members that are all down', a
   const login = { user: 'root', password: 'secret' }
   const auth = { users: { root: { password: login.password } } }
   await using cluster = await MetastoreCluster.create(3, { auth })
-  const { endpoints } = cluster
-  const { replicatedStore } = cluster.member('c')
-  await cluster.kill('a', 'b')
-  await waitFor('no leader', () => !replicatedStore.getRaftStatus().leader)
-  await using client = connect(endpoints, login)
+  // The leader accepts the login, and only then notices that it has lost its quorum.
+  const leader = await cluster.leader()
+  const names = ['a', 'b', 'c']
+  const survivor = names.find((name) => cluster.member(name) === leader)
+  await cluster.kill(...names.filter((name) => name !== survivor))
+  await using client = connect(cluster.endpoints, login)
   await expect(client.status()).rejects.toMatchObject({
     code: 'no-leader',
     message: expect.stringMatching(/^No quorum \(no-quorum\).* has no leader.*a majority/s),
   })
-  await cluster.kill('c')
+  await cluster.kill(survivor)
   await expect(client.status({ timeoutMs: 500 })).rejects.toThrow('no member responds')
 })
 
