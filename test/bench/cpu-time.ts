@@ -14,15 +14,28 @@ const idle = { intervalMs: 100, maxCpuMs: 20 }
  * the finer ones of its threads miss those that have exited, so the larger counts.
  */
 export function cpuTimeMs(...pids: readonly number[]): number {
-  return sum(pids, (pid) => {
-    const threads = readdirSync(`/proc/${pid}/task`).map(Number)
-    const runningMs = sum(threads, (thread) => threadTimeMs(pid, thread))
-    return Math.max(runningMs, statTimeMs(pid, userTimeField.own))
-  })
+  return sum(pids, (pid) => Math.max(runningTimeMs(pid), statTimeMs(pid, userTimeField.own)))
+}
+
+/**
+ * Returns a clock of the CPU time that `pids` use from now on. Unlike {@link cpuTimeMs}, it keeps
+ * its fine resolution in a process that has had threads exit earlier.
+ */
+export function cpuStopwatch(pids: readonly number[]): () => number {
+  const fine = () => sum(pids, runningTimeMs)
+  const coarse = () => sum(pids, (pid) => statTimeMs(pid, userTimeField.own))
+  const [fineMs, coarseMs] = [fine(), coarse()]
+  // User and system time are each rounded to a tick.
+  return () => Math.max(fine() - fineMs, coarse() - coarseMs - 2 * tickMs * pids.length, 0)
 }
 
 export function mainThreadTimeMs(...pids: readonly number[]): number {
   return sum(pids, (pid) => threadTimeMs(pid, pid))
+}
+
+/** Returns the CPU time of this process's children that have exited. */
+export function childrenTimeMs(): number {
+  return statTimeMs(process.pid, userTimeField.children)
 }
 
 /** Adds the CPU time that `pids` use per operation during `measure`. */
@@ -44,9 +57,9 @@ export function timed(pids: readonly number[], work: () => Promise<unknown>): Pr
 
 /** Like {@link timed}, for a child process that runs to completion. No other may exit meanwhile. */
 export async function timedCommand(run: () => Promise<unknown>): Promise<Measurement> {
-  const beforeMs = statTimeMs(process.pid, userTimeField.children)
+  const beforeMs = childrenTimeMs()
   const figure = await durationMs(run)
-  return { figure, cpuMs: statTimeMs(process.pid, userTimeField.children) - beforeMs }
+  return { figure, cpuMs: childrenTimeMs() - beforeMs }
 }
 
 /** Waits for background work to finish, so that the next measurement is not charged for it. */
@@ -76,6 +89,11 @@ function statTimeMs(pid: number, field: number): number {
   const fromThird = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const [user, system] = fromThird.slice(field - 3)
   return (Number(user) + Number(system)) * tickMs
+}
+
+function runningTimeMs(pid: number): number {
+  const threads = readdirSync(`/proc/${pid}/task`).map(Number)
+  return sum(threads, (thread) => threadTimeMs(pid, thread))
 }
 
 function threadTimeMs(pid: number, thread: number): number {

@@ -1,5 +1,4 @@
 import { writeFileSync } from 'node:fs'
-import { constants, cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { builtRelease } from '../upgrade/released-builds.js'
@@ -12,6 +11,7 @@ import {
   memberColumn,
   splitFlags,
 } from './bench-subjects.js'
+import { exitOnSignals, machineLine } from './program.js'
 
 const usage = `Usage: npm run bench -- [options]
 
@@ -84,10 +84,7 @@ if (values.help) process.stdout.write(usage)
 else await bench()
 
 async function bench(): Promise<void> {
-  // Exit normally on a signal, so that the exit handlers stop the servers and delete their data.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => process.exit(128 + constants.signals[signal]))
-  }
+  exitOnSignals()
   const options: BenchOptions = {
     subjects: [
       ...values.column.map((column) => memberColumn(column, { nodeFlags })),
@@ -156,13 +153,10 @@ function launchLine({ name, launch }: BenchSubject): string[] {
 
 function conditions(options: BenchOptions): string {
   const { time, rounds, subjects, processes, everyday, agingWrites, brief } = options
-  const cores = cpus()
-  const [model = 'unknown'] = cores.map((core) => core.model)
-  const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
   const details =
     "; range in parentheses; then p50 / p99 latency in ms; then the servers' CPU time per operation. Ratios: result; p99 latency; CPU time"
   return [
-    `Machine: ${cores.length} cores (${model}), ${memory}; Node ${process.version}.`,
+    machineLine(),
     `Servers: ${subjects.map(({ name }) => name).join(', ')}; ${etcdVersion() ?? 'no etcd on the PATH'}.`,
     ...subjects.flatMap(launchLine),
     `Results: median of ${rounds} rounds of ${time.measureSeconds} s (everyday load: ${everyday.seconds} s) after warming up for at most ${time.maxWarmUpSeconds} s, alternating servers${brief ? '' : details}.`,

@@ -62,7 +62,7 @@ export function renderBriefTable(rows: readonly BenchRow[], columns: readonly Co
   return markdown(lines, notesOf(rows, columns))
 }
 
-function markdown(lines: readonly (readonly string[])[], notes: readonly string[]): string {
+export function markdown(lines: readonly (readonly string[])[], notes: readonly string[]): string {
   return [...lines.map((cells) => `| ${cells.join(' | ')} |`), '', ...notes, ''].join('\n')
 }
 
@@ -136,7 +136,7 @@ function noteOf(outcome: Outcome, round: number): string[] {
 }
 
 /** Formats with at least three digits. */
-function format(figure: number): string {
+export function format(figure: number): string {
   const digits = figure >= 100 ? 0 : figure >= 10 ? 1 : 2
   return figure.toLocaleString('en-US', {
     minimumFractionDigits: digits,
