@@ -2,7 +2,8 @@
 export type { ErrorCode } from './base/errors/error-catalogue.js'
 export { isTemporaryError } from './base/errors/error-kinds.js'
 export { MetastoreError } from './base/errors/errors.js'
-export { type ConnectOptions, connect } from './client/connect.js'
+export { connect } from './client/connect.js'
+export type { ConnectOptions } from './client/connect-store.js'
 export type {
   ArchiveSummary,
   CampaignOptions,

@@ -1,6 +1,7 @@
 import type { Command, Option } from 'commander'
 import { clientFlags } from '../../src/cli/parsing/command-definition.js'
-import { allCommands, commandTree } from '../../src/cli/parsing/command-line.js'
+import { commandTree } from '../../src/cli/parsing/command-line.js'
+import { allCommands } from '../../src/cli/parsing/command-tree.js'
 import { ignoredFlagNames, unsupportedFlags } from '../../src/member/configuration/etcd-flags.js'
 import { gateFlags, renamedFlags } from '../../src/member/configuration/old-names.js'
 import type { Setting } from '../../src/member/configuration/settings/setting.js'

@@ -1,10 +1,10 @@
 import { hasCode, messageOf } from '../base/errors/errors.js'
 import { redactUrlsIn } from '../base/network/redact-url.js'
-import { readConfigText } from '../member/configuration/index.js'
 import { rejectAlteredArguments } from './altered-text.js'
 import { loadHandler } from './handlers.js'
 import { drained, printProblem } from './output/printing.js'
-import { type Invocation, readInvocation } from './parsing/command-line.js'
+import { readClientCommand } from './parsing/client-command-line.js'
+import type { Invocation } from './parsing/command-line.js'
 import type { Subcommand } from './parsing/subcommands.js'
 import type { CommandProcess } from './serve/serve.js'
 
@@ -13,15 +13,12 @@ const exitCodes = { ok: 0, failed: 1, misconfigured: 2 } as const
 /** Runs the command and returns its exit code: 0, 1 (failed) or 2 (misconfigured). */
 export async function runCommand(process: CommandProcess): Promise<number> {
   const { argv, env, stdout, stderr } = process
+  const words = argv.slice(2)
   let invocation: Invocation
   try {
-    invocation = readInvocation({
-      words: argv.slice(2),
-      environment: env,
-      readFile: readConfigText,
-    })
+    invocation = readClientCommand(words) ?? (await readWithSettings(words, env))
     if (invocation.kind !== 'print') {
-      rejectAlteredArguments(invocation.kind === 'serve' ? 'serve' : invocation.name, argv.slice(2))
+      rejectAlteredArguments(invocation.kind === 'serve' ? 'serve' : invocation.name, words)
     }
     if (invocation.kind === 'subcommand') return await runSubcommand(invocation, process)
   } catch (error) {
@@ -40,6 +37,15 @@ export async function runCommand(process: CommandProcess): Promise<number> {
   const { tuneV8 } = await import('./serve/v8-tuning.js')
   const tuning = tuneV8()
   return exitCodes[await serve(invocation, process).finally(() => tuning?.cancel())]
+}
+
+async function readWithSettings(
+  words: readonly string[],
+  environment: CommandProcess['env'],
+): Promise<Invocation> {
+  const { readInvocation } = await import('./parsing/command-line.js')
+  const { readConfigText } = await import('../member/configuration/config-file.js')
+  return readInvocation({ words, environment, readFile: readConfigText })
 }
 
 async function runSubcommand(command: Subcommand, process: CommandProcess): Promise<number> {

@@ -13,13 +13,13 @@ export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
 export { LivePrefixes } from './config/live-prefixes.js'
 export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'
 export type { RollingConfigOptions } from './config/rolling-options.js'
+export { connect } from './connect.js'
 export {
   type ConnectOptions,
-  connect,
   connectStore,
   extraCredentials,
   type StoreOptions,
-} from './connect.js'
+} from './connect-store.js'
 export type { ClientCallOptions, Entry } from './context.js'
 export type { CampaignOptions, CampaignWork } from './coordination/campaign.js'
 export type { Leadership, Lock } from './coordination/lock.js'

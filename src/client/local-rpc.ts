@@ -5,7 +5,7 @@ import type { CallTransport } from '../net/rpc/call-transport.js'
 import type { CallStarter } from '../net/rpc/host.js'
 import { inProcessPeer } from '../net/rpc/in-process-peer.js'
 import type { ServerCall } from '../net/rpc/server-call.js'
-import { connectStore } from './connect.js'
+import { connectStore } from './connect-store.js'
 import { type CallReceiver, responseOf } from './transport/open-call.js'
 import type { Rpc } from './transport/rpc.js'
 

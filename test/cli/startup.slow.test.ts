@@ -32,32 +32,33 @@ function preload(code: string): string[] {
   return ['--require', path]
 }
 
-test('a plain start and a put load only the libraries that they need', async () => {
-  // Libraries that the package itself loads. What they load in turn changes with their versions.
-  const nodeFlags = preload(String.raw`
+/** Makes a process print the libraries that the package itself loads, and the size of its own code. */
+const reportLoading = () =>
+  preload(String.raw`
     process.on('exit', () => {
-      const names = Object.values(require.cache)
-        .filter(({ filename }) => !filename.includes('node_modules'))
+      const { statSync, writeSync } = require('node:fs')
+      const own = Object.values(require.cache).filter(({ filename }) => !filename.includes('node_modules'))
+      // What libraries load in turn changes with their versions.
+      const names = own
         .flatMap(({ children }) => children)
         .flatMap(({ filename }) => /node_modules\/((@[^/]+\/)?[^/]+)/.exec(filename)?.[1] ?? [])
-      require('node:fs').writeSync(1, 'loaded: ' + [...new Set(names)].sort().join(' ') + '\n')
+      const kib = own.reduce((sum, { filename }) => sum + statSync(filename).size / 1024, 0)
+      writeSync(1, 'loaded: ' + JSON.stringify({ libraries: [...new Set(names)].sort(), kib }) + '\n')
     })`)
-  const loadedBy = ({ output }: { output: string }) => /loaded: (.*)/.exec(output)?.[1]?.split(' ')
+
+const loadedBy = ({ output }: { output: string }) =>
+  JSON.parse(/loaded: (.*)/.exec(output)?.[1] ?? '{}')
+
+test('a plain start loads only the libraries that it needs', async () => {
   await using member = await startMember({
     engine: 'level',
     dataDirectory: join(home, 'data'),
     flags: ['--grpc-server', 'own'],
-    nodeFlags,
-  })
-  const put = await StartedProcess.run({
-    command: process.execPath,
-    args: [...nodeFlags, entryPoint, 'put', 'a', '1', '--endpoints', member.endpoint],
+    nodeFlags: reportLoading(),
   })
   await member.process.stop()
 
-  expect(put.code).toBe(0)
-  expect(loadedBy(put)).toEqual(['@grpc/grpc-js', 'commander', 'fastest-levenshtein', 'valibot'])
-  expect(loadedBy(member.process)).toEqual([
+  expect(loadedBy(member.process).libraries).toEqual([
     'classic-level',
     'commander',
     'fastest-levenshtein',
@@ -65,6 +66,33 @@ test('a plain start and a put load only the libraries that they need', async () 
     'pino',
     'valibot',
   ])
+})
+
+test("a client command loads neither the server's settings nor the whole client", async () => {
+  await using member = await startMember({ engine: 'level', dataDirectory: join(home, 'data') })
+  const file = join(home, 'settings.env')
+  writeFileSync(file, 'B=2\n')
+  // Each limit leaves room to grow, but not for the 400 KiB of the rest of the client.
+  const commands: [words: string[], maxKib: number, libraries?: string[]][] = [
+    [['put', 'app/a', '1'], 550],
+    [['get', 'app/a'], 550],
+    [['history', 'app/a'], 650],
+    [['status'], 700],
+    [['topic', 'list'], 800],
+    [['export', 'app/'], 800],
+    [['import', file, '--prefix', 'other/'], 900],
+    [['run', '--prefix', 'app/', '--', 'true'], 900, ['cross-spawn']],
+  ]
+  for (const [words, maxKib, libraries = []] of commands) {
+    const command = await StartedProcess.run({
+      command: process.execPath,
+      args: [...reportLoading(), entryPoint, '--endpoints', member.endpoint, ...words],
+    })
+    expect(command.code, command.output).toBe(0)
+    const loaded = loadedBy(command)
+    expect(loaded.libraries, words[0]).toEqual(['@grpc/grpc-js', 'commander', ...libraries])
+    expect(loaded.kib, words[0]).toBeLessThan(maxKib)
+  }
 })
 
 test('a plain start does not load the code of partitions', async () => {

@@ -1,7 +1,7 @@
 import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { remoteStoreOptions } from '../../src/client/connect.js'
+import { remoteStoreOptions } from '../../src/client/connect-store.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
 import {
   type Change,

@@ -1,6 +1,7 @@
 // Finds the metastore commands and flags in a text, and checks them against the real parser.
 import { messageOf } from '../../src/base/errors/errors.js'
-import { allCommands, commandTree, readInvocation } from '../../src/cli/parsing/command-line.js'
+import { commandTree, readInvocation } from '../../src/cli/parsing/command-line.js'
+import { allCommands } from '../../src/cli/parsing/command-tree.js'
 import { isGiven } from '../../src/cli/parsing/flag.js'
 import { definitionsOf, subcommands } from '../../src/cli/parsing/subcommands.js'
 import { computed } from './source-texts.js'

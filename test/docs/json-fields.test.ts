@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { jsonFields } from '../../scripts/generate/json-fields.js'
-import { allCommands, commandTree } from '../../src/cli/parsing/command-line.js'
+import { commandTree } from '../../src/cli/parsing/command-line.js'
+import { allCommands } from '../../src/cli/parsing/command-tree.js'
 
 test('the commands that take --json are those whose fields are documented', () => {
   const names = commandTree().commands.flatMap((group) =>

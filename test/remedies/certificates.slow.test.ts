@@ -241,16 +241,18 @@ test('a member that cannot report its CAs gets a note, and one that fails to is 
     return checkRotation(cluster.path('admin/ca.crt'), reports as never)
   }
   const failed = { detailsError: 'no response' }
-  expect(run(failed)).toEqual({ problems: [], notes: [] })
+  expect(await run(failed)).toEqual({ problems: [], notes: [] })
 
   await cluster.setUp('cert rotate start')
   const certificates = [CertificateStatus.create({ shownTo: 'clients' })]
   const older = MemberStatus.create({ status: {} as never, version: '0.6.0', certificates })
   const noted = { problems: [], notes: [expect.stringContaining('a does not report its CAs')] }
-  expect(run({ details: older })).toEqual(noted)
+  expect(await run({ details: older })).toEqual(noted)
   // etcd has no details, and an unreachable member is reported anyway.
-  expect(run({})).toEqual(noted)
-  expect(run({ status: undefined })).toEqual({ problems: [], notes: [] })
+  expect(await run({})).toEqual(noted)
+  expect(await run({ status: undefined })).toEqual({ problems: [], notes: [] })
   for (const report of [failed, { details: MemberStatus.create({ version: '0.7.0' }) }])
-    expect(run(report).problems).toMatchObject([{ detail: 'member a did not report its CAs' }])
+    expect((await run(report)).problems).toMatchObject([
+      { detail: 'member a did not report its CAs' },
+    ])
 })

@@ -1,4 +1,10 @@
-/** Go's syntax for numbers and durations, which etcd's flags use. */
+/** Go's syntax for booleans, numbers and durations, which etcd's flags use. */
+
+/** Parses `1`, `t`, `T`, `true`, `TRUE`, `True` and their opposites. */
+export function parseGoBoolean(text: string): boolean | undefined {
+  if (/^(1|t|T|true|TRUE|True)$/.test(text)) return true
+  return /^(0|f|F|false|FALSE|False)$/.test(text) ? false : undefined
+}
 
 const integerPattern =
   /^([+-]?)(0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO]?(?:_?[0-7])+|0|[1-9](?:_?[0-9])*)$/

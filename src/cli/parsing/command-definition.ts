@@ -11,6 +11,8 @@ export interface CommandDefinition {
   readonly details?: string
   readonly operands?: readonly Operand[]
   readonly flags?: readonly Option[]
+  /** Whether it also accepts the server's flags, which its help hides. */
+  readonly takesServerFlags?: true
   readonly commands?: readonly CommandDefinition[]
 }
 

@@ -1,4 +1,4 @@
-import { Command, CommanderError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
 import { suggestion } from '../../base/encoding/suggestion.js'
 import { configurationError } from '../../base/errors/errors.js'
@@ -10,19 +10,15 @@ import {
   readConfiguration,
   type ServerSetup,
 } from '../../member/configuration/index.js'
-import { type CommandDefinition, clientFlags, type ParsedCommand } from './command-definition.js'
+import { givenFlagsOf, pathOf, rootCommand, subcommandOf } from './command-tree.js'
 import { completionScript } from './completion.js'
-import {
-  etcdctlAdvice,
-  etcdctlPasswordFlags,
-  fromEtcdctlSyntax,
-  outputFlags,
-} from './etcdctl-syntax.js'
-import { valueOfFlag } from './flag.js'
+import { etcdctlAdvice, fromEtcdctlSyntax } from './etcdctl-syntax.js'
 import { fromGoSyntax } from './go-flags.js'
-import { groupFlag, mainHelp, overview, serverCommand } from './help.js'
-import { serverFlags } from './server-flags.js'
+import { mainHelp, overview, serverCommand } from './help.js'
+import { parse, readSubcommand } from './read-subcommand.js'
+import { serverFlags, withServerFlags } from './server-flags.js'
 import { commandSections, definitionsOf, type Subcommand, subcommands } from './subcommands.js'
+import { misplacedError } from './usage-errors.js'
 
 /** The action requested on the command line. */
 export type Invocation =
@@ -40,11 +36,9 @@ export interface InvocationSources extends Omit<ConfigurationSources, 'flags'> {
  * flags and children of the commands that cannot be selected, which shortens startup.
  */
 export function commandTree(firstWord?: string): Command {
-  const root = newCommand('metastore')
+  const root = rootCommand()
     .usage('[flags]')
     .description('The server runs one member of an etcd-compatible cluster, and takes these flags.')
-    .helpOption(false)
-    .enablePositionalOptions()
   for (const option of serverFlags) root.addOption(option)
   for (const name of obsoleteFlagNames) root.addOption(new Option(`--${name} [value]`).hideHelp())
   root.addOption(
@@ -61,45 +55,9 @@ export function commandTree(firstWord?: string): Command {
   root.addOption(new Option('-h, --help', 'Print this help and exit').helpGroup('General:'))
   for (const definition of subcommands) {
     const isNeeded = firstWord === undefined || firstWord === definition.name
-    root.addCommand(subcommandOf(definition, isNeeded))
+    root.addCommand(subcommandOf(isNeeded ? withServerFlags(definition) : definition, isNeeded))
   }
   return root
-}
-
-/** Returns the command and all its descendants. */
-export function allCommands(command: Command): Command[] {
-  return [command, ...command.commands.flatMap(allCommands)]
-}
-
-function newCommand(name: string): Command {
-  return new Command(name)
-    .allowExcessArguments()
-    .helpCommand(false)
-    .configureOutput({ writeOut: () => {}, writeErr: () => {} })
-    .configureHelp({ helpWidth: 100, subcommandTerm: (each) => `${each.name()} ${each.usage()}` })
-}
-
-function subcommandOf(definition: CommandDefinition, isNeeded = true): Command {
-  const { name, summary, details, operands = [], flags = [], commands = [] } = definition
-  const syntax = commands.length > 0 ? ['<command>'] : operands.map(([operand]) => operand)
-  const command = newCommand(name)
-    .usage([...syntax, '[flags]'].join(' '))
-    .summary(summary)
-    .description(details === undefined ? `${summary}.` : `${summary}.\n\n${details}`)
-    .helpOption('-h, --help', 'Print this help and exit')
-  if (!isNeeded) return command
-  for (const [operand, description] of operands) command.argument(operand, description)
-  // A group parses the flags of all its commands, so that they can precede the command's name.
-  const options = [...flags, ...commands.flatMap((each) => each.flags ?? [])]
-  const distinct = new Map<string | undefined, Option>()
-  for (const option of options) {
-    // A command's own flag takes precedence over a hidden etcdctl flag of the same name.
-    if (!option.hidden || distinct.get(option.long)?.hidden !== false)
-      distinct.set(option.long, option)
-  }
-  for (const option of distinct.values()) command.addOption(groupFlag(option, commands))
-  for (const each of commands) command.addCommand(subcommandOf(each))
-  return command
 }
 
 /**
@@ -120,9 +78,10 @@ export function readInvocation(sources: InvocationSources): Invocation {
     throw strayError(first, environment)
   }
   const root = commandTree(first)
-  const { command, isHelp } = parse(root, words)
+  const { command, isHelp } = parse(root, fromGoSyntax(words, root))
   if (isHelp) return printHelp(command)
   if (command !== root) {
+    if (command.commands.length > 0) return readGroup(command)
     const invocation = readSubcommand(command, words)
     if (first === 'version')
       return { kind: 'print', text: versionText(command.getOptionValue('json') === true) }
@@ -178,10 +137,6 @@ function strayError(word: string, environment: InvocationSources['environment'])
   return configurationError(`${quote(redactUrl(word))}: ${problem}`)
 }
 
-function misplacedError(command: string): Error {
-  return configurationError(`${quote(command)}: a command must be the first argument`)
-}
-
 /** What other tools call our commands. */
 const synonyms: Readonly<Record<string, readonly string[]>> = {
   put: ['set'],
@@ -214,75 +169,14 @@ function expandPort(flags: ReadonlyMap<string, string>): ReadonlyMap<string, str
   return new Map(flags).set('listen-client-urls', `http://localhost:${Number(port)}`)
 }
 
-/** Returns the command that the words select. */
-function parse(root: Command, words: readonly string[]): { command: Command; isHelp: boolean } {
-  let command = root
-  for (const each of allCommands(root)) {
-    each.exitOverride().action(() => {})
-    each.hook('preSubcommand', (parent, child) => {
-      // Server flags before a subcommand would be silently ignored.
-      if (parent === root && words[0] !== child.name()) throw misplacedError(child.name())
-      command = child
-    })
-  }
-  try {
-    root.parse(fromGoSyntax(words, root), { from: 'user' })
-    return { command, isHelp: false }
-  } catch (error) {
-    if (!(error instanceof CommanderError)) throw error
-    if (error.code === 'commander.helpDisplayed') return { command, isHelp: true }
-    throw configurationError(problemOf(error, command), error)
-  }
-}
-
-function readSubcommand(command: Command, words: readonly string[]): Invocation {
-  const path = pathOf(command)
-  const name = path.join(' ')
-  const fail = (problem: string) => configurationError(`${name}: ${problem}`)
-  const { args: operands, registeredArguments: expected } = command
-  if (command.commands.length > 0) {
-    if (operands[0] === undefined) return printHelp(command)
-    const names = command.commands.map((each) => each.name())
-    const problem = etcdctlAdvice(`${name} ${operands[0]}`) ?? unknownCommand(operands[0], names)
-    throw configurationError(`${name} ${excerpt(redactUrl(operands[0]))}: ${problem}`)
-  }
-  const definition = definitionsOf(path).at(-1)
-  for (const [index, [, description, rule]] of (definition?.operands ?? []).entries()) {
-    if (rule === 'not-empty' && operands[index] === '') {
-      throw fail(`missing ${description.toLowerCase()}`)
-    }
-  }
-  // Without `--`, an argument of the program could be taken for one of our flags.
-  if (path[0] === 'run' && operands.length >= words.length - beforeTerminator(words).length) {
-    throw fail(`put -- before ${quote(operands[0] ?? '')}`)
-  }
-  const [stray] = expected.at(-1)?.variadic ? [] : operands.slice(expected.length)
-  if (stray !== undefined) throw fail(`unexpected argument ${excerpt(redactUrl(stray)) || '""'}`)
-  const parser = (path.length > 1 && command.parent) || command
-  for (const given of givenFlagsOf(parser).keys()) {
-    if (optionOf(command, `--${given}`) !== undefined) continue
-    throw fail(`unexpected argument --${given}; see "metastore help ${name}"`)
-  }
-  if (!takesServerFlags(command)) rejectFlagsAsValues(parser, beforeTerminator(words))
-  const flags = Object.fromEntries(
-    command.options.map((option) => [
-      option.name(),
-      valueOfFlag(option, parser.getOptionValue(option.attributeName())),
-    ]),
-  )
-  // The type and these values come from the same definition.
-  return { kind: 'subcommand', name, operands, flags } as ParsedCommand<unknown> as Subcommand
-}
-
-/** Commander would read `--prefix --overwrite` as a prefix, but the value was probably forgotten. */
-function rejectFlagsAsValues(command: Command, words: readonly string[]): void {
-  for (const [index, word] of words.entries()) {
-    if (optionOf(command, word)?.required && /^-./s.test(words[index + 1] ?? '--')) {
-      throw configurationError(
-        `${word}: requires a value (use ${word}=VALUE if it starts with a dash)`,
-      )
-    }
-  }
+/** Handles a group, such as `topic`, that none of its commands follows. */
+function readGroup(group: Command): Invocation {
+  const [word] = group.args
+  if (word === undefined) return printHelp(group)
+  const name = pathOf(group).join(' ')
+  const names = group.commands.map((each) => each.name())
+  const problem = etcdctlAdvice(`${name} ${word}`) ?? unknownCommand(word, names)
+  throw configurationError(`${name} ${excerpt(redactUrl(word))}: ${problem}`)
 }
 
 function printHelp(command: Command): Invocation {
@@ -297,61 +191,4 @@ function versionText(isJson = false): string {
     `metastore Version: ${metastoreVersion}`,
     `Node Version: ${nodeVersion}`,
   ].join('\n')
-}
-
-function givenFlagsOf(command: Command): Map<string, string> {
-  const flags = new Map<string, string>()
-  for (const option of command.options) {
-    const value: unknown = command.getOptionValue(option.attributeName())
-    if (value !== undefined) flags.set(option.name(), String(value))
-  }
-  return flags
-}
-
-function optionOf(command: Command, flag: string): Option | undefined {
-  return command.options.find(({ long }) => long === flag)
-}
-
-function takesServerFlags(command: Command): boolean {
-  return optionOf(command, '--config-file') !== undefined
-}
-
-function pathOf(command: Command): string[] {
-  return command.parent === null ? [] : [...pathOf(command.parent), command.name()]
-}
-
-function beforeTerminator(words: readonly string[]): readonly string[] {
-  return words.includes('--') ? words.slice(0, words.indexOf('--')) : words
-}
-
-/** Address flags that users may know from other servers. */
-const addressFlags: ReadonlySet<string> = new Set(['--port', '-p', '--host'])
-
-function problemOf({ code, message }: CommanderError, command: Command): string {
-  if (code === 'commander.missingArgument') {
-    const operand = command.registeredArguments[0]?.description.toLowerCase()
-    return `${pathOf(command).join(' ')}: missing ${operand}`
-  }
-  const [named = message, nearest] = message.replace(/^error: /, '').split('\n')
-  const flag = /'(-[^' =]*)/.exec(named)?.[1]
-  if (flag === undefined) return named
-  if (code === 'commander.optionMissingArgument') return `${excerpt(flag)}: requires a value`
-  if (optionOf(command, flag)?.isBoolean()) return `${flag}: does not take a value`
-  if (takesServerFlags(command) && addressFlags.has(flag)) {
-    return `${flag}: unknown flag (to set the address, use --listen-client-urls http://localhost:2379)`
-  }
-  if (etcdctlPasswordFlags.includes(flag) && optionOf(command, '--cert-only')) {
-    return `${flag}: unknown flag (use --password-stdin, or --cert-only for no password)`
-  }
-  if (outputFlags.includes(flag) && optionOf(command, '--json')) {
-    return `${flag}: unknown flag (did you mean --json?)`
-  }
-  if (command.parent === null && clientFlags.some(({ long }) => long === flag)) {
-    return `${flag}: unknown flag for the server (did you mean to add a command, such as get or status?)`
-  }
-  if (nearest === undefined && command.name() === 'run') {
-    return `${excerpt(flag)}: unknown flag (put -- before the program and its arguments)`
-  }
-  const hint = nearest === undefined ? '' : ` ${nearest.toLowerCase()}`
-  return `${excerpt(flag)}: unknown flag${hint}`
 }

@@ -1,13 +1,12 @@
 // Reads the operands and flags that select keys and revisions. Invalid ones are `configuration-invalid`.
 
-import * as v from 'valibot'
 import { rangeOf } from '../../base/encoding/bytes.js'
+import { parseGoBoolean } from '../../base/encoding/go-syntax.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { requireReason } from '../../base/reason.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
-import { booleanValue } from '../../member/configuration/syntax/values.js'
 import { folderOf, type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
 import type { ParsedCommand } from './command-definition.js'
 
@@ -110,7 +109,7 @@ export function requiredPrefixes(
 /** Reads a flag that is declared as `--name [boolean]`. */
 export function booleanOf(name: string, text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined
-  const { success, output } = v.safeParse(booleanValue(), text)
-  if (success) return output
+  const value = parseGoBoolean(text)
+  if (value !== undefined) return value
   throw configurationError(`--${name}: must be true or false, not ${quote(text)}`)
 }

@@ -1,4 +1,3 @@
-import { Option } from 'commander'
 import { adminCommands } from './admin-definitions.js'
 import {
   backupKeyFlag,
@@ -18,7 +17,6 @@ import { historyCommands } from './history-definitions.js'
 import { keyCommands } from './key-definitions.js'
 import { ruleCommands } from './rule-definitions.js'
 import { runDefinition } from './run-definition.js'
-import { serverFlags } from './server-flags.js'
 import { setupCommands } from './setup-definitions.js'
 import { topicCommands } from './topic-verbs.js'
 import { transferCommands } from './transfer-definitions.js'
@@ -28,10 +26,6 @@ const fileKinds =
   'The file is a metastore or etcd snapshot, or the member/snap/db file of a stopped etcd.'
 
 const yesFlag = flag('-y, --yes', 'Do not ask; required if standard input is not a terminal')
-
-const memberFlags = serverFlags
-  .filter((each) => each.name() !== backupKeyFlag.name())
-  .map(({ flags }) => new Option(flags).hideHelp())
 
 const recover = {
   name: 'recover',
@@ -55,8 +49,8 @@ const recover = {
     dryRunFlag,
     yesFlag,
     flag('--json', 'Print the result as JSON; requires --yes or --dry-run'),
-    ...memberFlags,
   ],
+  takesServerFlags: true,
 } as const satisfies CommandDefinition
 
 const accept = {
@@ -77,7 +71,8 @@ const accept = {
       'Problem name: backup-not-current, backup-missing, recovery-ignored, data-lost, bootstrap-mismatch or force-flag-ignored',
     ],
   ],
-  flags: [backupKeyFlag, dryRunFlag, yesFlag, resultJsonFlag, ...memberFlags],
+  flags: [backupKeyFlag, dryRunFlag, yesFlag, resultJsonFlag],
+  takesServerFlags: true,
 } as const satisfies CommandDefinition
 
 const snapshot = {
@@ -131,8 +126,8 @@ const snapshot = {
         backupKeyFlag,
         dryRunFlag,
         resultJsonFlag,
-        ...memberFlags,
       ],
+      takesServerFlags: true,
     },
     {
       name: 'list',
@@ -300,6 +295,8 @@ const version = {
   flags: [resultJsonFlag],
 } as const satisfies CommandDefinition
 
+const printingCommands = [completion, help, version] as const
+
 /** The sections of `metastore help`. */
 export const commandSections = [
   {
@@ -333,7 +330,7 @@ export const commandSections = [
   {
     title: 'Other',
     summary: 'Set up your shell and get help',
-    commands: [completion, help, version],
+    commands: printingCommands,
   },
 ] as const
 
@@ -343,7 +340,11 @@ export const subcommands = commandSections.flatMap<CommandDefinition>(({ command
 type AnyCommand = Parsed<(typeof commandSections)[number]['commands'][number]>
 
 /** The commands that have a handler. */
-export type CommandName = Exclude<AnyCommand['name'], 'completion' | 'help' | 'version'>
+export type CommandName = Exclude<AnyCommand['name'], (typeof printingCommands)[number]['name']>
+
+export function hasHandler(definition: CommandDefinition): boolean {
+  return !printingCommands.some((each) => each === definition)
+}
 
 /** A handler's argument, such as `Subcommand<'topic create'>`. It has only that command's flags. */
 export type Subcommand<Name extends CommandName = CommandName> = Extract<AnyCommand, { name: Name }>

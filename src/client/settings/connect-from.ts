@@ -1,6 +1,7 @@
 import { configurationError } from '../../base/errors/errors.js'
 import type { Client } from '../client.js'
-import { type ConnectOptions, connectClient } from '../connect.js'
+import { connectClient } from '../connect.js'
+import type { ConnectOptions } from '../connect-store.js'
 import { warn } from '../listeners.js'
 import { checkOptions } from '../values.js'
 import { readClientFolder } from './client-folder.js'

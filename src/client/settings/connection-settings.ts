@@ -1,7 +1,7 @@
 import { parseGoDuration } from '../../base/encoding/go-syntax.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, type MetastoreError } from '../../base/errors/errors.js'
-import { extraCredentials, type StoreOptions } from '../connect.js'
+import { extraCredentials, type StoreOptions } from '../connect-store.js'
 import { TlsSource } from '../transport/tls-source.js'
 
 const pemFlags = ['cacert', 'cert', 'key'] as const

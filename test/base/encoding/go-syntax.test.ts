@@ -1,5 +1,17 @@
 import { expect, test } from 'vitest'
-import { parseGoDuration, parseGoInteger } from '../../../src/base/encoding/go-syntax.js'
+import {
+  parseGoBoolean,
+  parseGoDuration,
+  parseGoInteger,
+} from '../../../src/base/encoding/go-syntax.js'
+
+test.each([
+  ['1 t T true TRUE True', true],
+  ['0 f F false FALSE False', false],
+  ['tRUE yes 2 true\n ', undefined],
+])('each of %j is the boolean %s', (texts, value) => {
+  for (const text of texts.split(' ')) expect(parseGoBoolean(text)).toBe(value)
+})
 
 test.each(['1000', '+1_000', '0x3e8', '0X_3E8', '0o1750', '01750', '0_1750', '0b1111101000'])(
   '%s is 1000',

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { counted } from '../../../src/cli/output/printing.js'
-import { allCommands, commandTree } from '../../../src/cli/parsing/command-line.js'
+import { commandTree } from '../../../src/cli/parsing/command-line.js'
+import { allCommands } from '../../../src/cli/parsing/command-tree.js'
 import { invoke, rejection } from '../../member/configuration/invoke.js'
 
 test.each<[string, string, string[], object]>([

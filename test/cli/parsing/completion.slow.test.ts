@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { allCommands, commandTree } from '../../../src/cli/parsing/command-line.js'
+import { commandTree } from '../../../src/cli/parsing/command-line.js'
+import { allCommands } from '../../../src/cli/parsing/command-tree.js'
 import { formatNames } from '../../../src/transfer/import-formats.js'
 import { invoke } from '../../member/configuration/invoke.js'
 

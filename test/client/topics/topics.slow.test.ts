@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { remoteStoreOptions } from '../../../src/client/connect.js'
+import { remoteStoreOptions } from '../../../src/client/connect-store.js'
 import { TopicCalls } from '../../../src/client/topics/topic-calls.js'
 import { RemoteStore } from '../../../src/client/transport/remote-store.js'
 import { connect } from '../../../src/index.js'

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, connect as dial, type Socket } from 'no
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { Watch } from '../../../src/client/concurrency/index.js'
-import { remoteStoreOptions } from '../../../src/client/connect.js'
+import { remoteStoreOptions } from '../../../src/client/connect-store.js'
 import { connectStore } from '../../../src/client/index.js'
 import { RemoteStore } from '../../../src/client/transport/remote-store.js'
 import { ServerConnection } from '../../../src/client/transport/server-connection.js'

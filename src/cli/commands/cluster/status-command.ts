@@ -43,7 +43,7 @@ export async function runStatus(
       { timeoutMs },
       check,
     )
-    const rotation = checkRotation(flags.get('cacert'), reports)
+    const rotation = await checkRotation(flags.get('cacert'), reports)
     const findings = [...(status.findings ?? []), ...rotation.problems]
     return { status: { ...status, findings }, notes: rotation.notes, strangers }
   })

@@ -19,7 +19,6 @@ import {
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
-import { rejectMismatch } from '../shared/stored-schemas.js'
 import { rejectSecretNewline } from './secret-newline.js'
 import { typeFilterOf } from './type-filter.js'
 
@@ -29,6 +28,9 @@ type KeyCommand = Subcommand<'get' | 'del' | 'watch'>
 const notFoundExitCode = 3
 /** Stops an endless input. Servers have their own, usually much lower, limit. */
 const maxInputBytes = 64 * 1024 * 1024
+
+/** Only a dry run needs it. */
+const loadSchemaCheck = () => import('../shared/stored-schemas.js')
 
 /** Runs `metastore get`. */
 export async function runGet(command: Subcommand<'get'>, process: CommandProcess): Promise<number> {
@@ -80,6 +82,7 @@ export async function runPut(command: Subcommand<'put'>, process: CommandProcess
     if (command.flags['dry-run']) {
       const { count } = await store.range({ key: Buffer.from(key), countOnly: true })
       const change = { key: toByteString(Buffer.from(key)), after: toByteString(value) }
+      const { rejectMismatch } = await loadSchemaCheck()
       await rejectMismatch(store, { changes: [{ ...change, before: undefined }] })
       const action = `${count > 0 ? 'overwrite' : 'create'} ${quote(key)} with ${counted(value.length, 'byte')}`
       return printPreview({ action, fields: { exists: count > 0 } }, command, process)
@@ -105,6 +108,7 @@ export async function runDelete(
     const write = flags.prefix
       ? { changes: [], deletedPrefix: key }
       : { changes: [{ key, before: undefined, after: undefined }] }
+    const { rejectMismatch } = await loadSchemaCheck()
     const count = await withStore(command, process, async (store) => {
       const { count } = await store.range({ ...selection, countOnly: true })
       if (count > 0) await rejectMismatch(store, write)

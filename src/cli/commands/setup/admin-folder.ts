@@ -11,12 +11,17 @@ import { parseJson } from '../../../base/encoding/parse-json.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
 import type { Identity } from '../../../net/tls/certificates.js'
-import { adminFolder, type ClusterPlan, parseMember, parseSans } from './cluster-plan.js'
+import {
+  adminFolder,
+  type ClusterPlan,
+  maxFileBytes,
+  parseMember,
+  parseSans,
+  planFile,
+} from './cluster-plan.js'
 import { type Cluster, endpointsLine, envScript, type Folder } from './folder-contents.js'
 
-export const planFile = 'cluster.json'
 const planVersion = currentFormat('clusterPlan')
-export const maxFileBytes = 1024 * 1024
 
 /** Exists during a rotation. PEM: the certificate and key of the new CA, then of the new peer CA. */
 export const nextCasFile = 'next-cas.key'

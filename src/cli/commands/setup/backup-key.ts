@@ -4,8 +4,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseBackupKeys } from '../../../archive/target/index.js'
 import { readTextFile } from '../../../base/disk/text-file.js'
-import { maxFileBytes, readEnvScript } from './admin-folder.js'
-import { adminFolder } from './cluster-plan.js'
+import { readEnvScript } from './admin-folder.js'
+import { adminFolder, maxFileBytes } from './cluster-plan.js'
 import { backupKeyExport, backupKeyFileName } from './folder-contents.js'
 
 /** Returns the text of the key file in admin/, or undefined if backups are not encrypted. */

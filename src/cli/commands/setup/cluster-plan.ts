@@ -27,6 +27,10 @@ export interface ClusterPlan {
 }
 
 export const adminFolder = 'admin'
+export const planFile = 'cluster.json'
+
+/** The limit for reading any file in a cluster's folder. */
+export const maxFileBytes = 1024 * 1024
 
 const defaultPort = 2379
 const portOffsets = { client: 0, peer: 1, metrics: 2 } as const

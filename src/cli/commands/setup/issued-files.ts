@@ -7,8 +7,7 @@ import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { commonNameOf } from '../../../net/tls/certificate-fields.js'
-import { maxFileBytes } from './admin-folder.js'
-import { adminFolder, type ClusterPlan, parseSans } from './cluster-plan.js'
+import { adminFolder, type ClusterPlan, maxFileBytes, parseSans } from './cluster-plan.js'
 
 export const caNames = ['ca', 'peer-ca'] as const
 export type CaName = (typeof caNames)[number]

@@ -8,9 +8,15 @@ import { readTextFile } from '../../../base/disk/text-file.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { parseYaml } from '../../../member/configuration/syntax/yaml-document.js'
-import { maxFileBytes, planFiles, tokenSchema } from './admin-folder.js'
+import { planFiles, tokenSchema } from './admin-folder.js'
 import { sharedBackupKey } from './backup-key.js'
-import { adminFolder, type ClusterPlan, type PlannedMember, parseMember } from './cluster-plan.js'
+import {
+  adminFolder,
+  type ClusterPlan,
+  maxFileBytes,
+  type PlannedMember,
+  parseMember,
+} from './cluster-plan.js'
 import { backupKeyFiles, configFileName } from './folder-contents.js'
 import { type CaName, hostsOf, readCertificates, visibleEntries } from './issued-files.js'
 import { createEntries } from './new-files.js'

@@ -8,7 +8,8 @@ import { type Identity, renewCertificate } from '../../../net/tls/certificates.j
 import { printLine, printProblem } from '../../output/printing.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { maxFileBytes, readCluster } from './admin-folder.js'
+import { readCluster } from './admin-folder.js'
+import { maxFileBytes } from './cluster-plan.js'
 import { findIssuedFiles } from './issued-files.js'
 import { caDays, dateOf, parseDays, validityFor } from './validity.js'
 

@@ -17,8 +17,8 @@ import { formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { maxFileBytes, nextCasFile, readPlan } from './admin-folder.js'
-import { adminFolder, type ClusterPlan } from './cluster-plan.js'
+import { nextCasFile, readPlan } from './admin-folder.js'
+import { adminFolder, type ClusterPlan, maxFileBytes } from './cluster-plan.js'
 import { clientIdentity, createCas } from './folder-contents.js'
 import {
   type CertificateFile,

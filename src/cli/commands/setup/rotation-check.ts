@@ -9,8 +9,7 @@ import { sortedByName } from '../../../domain/problems/observation.js'
 import { departures, type ExpectedCas, parseCaName } from '../../../domain/problems/rotation.js'
 import { commonNameOf } from '../../../net/tls/certificate-fields.js'
 import { fingerprintOf } from '../../../net/tls/trusted-cas.js'
-import { planFile, readPlan } from './admin-folder.js'
-import { adminFolder, type ClusterPlan } from './cluster-plan.js'
+import { adminFolder, type ClusterPlan, planFile } from './cluster-plan.js'
 import { caNames, findIssuedFiles, ownCas, readCertificates } from './issued-files.js'
 
 export interface RotationCheck {
@@ -20,18 +19,20 @@ export interface RotationCheck {
 }
 
 /** @param caFile the caller's CA file, which is in admin/ or in a folder beside it */
-export function checkRotation(
+export async function checkRotation(
   caFile: string | undefined,
   reports: readonly MemberReport[],
-): RotationCheck {
+): Promise<RotationCheck> {
   if (caFile === undefined) return { problems: [], notes: [] }
   const directory = dirname(dirname(resolve(caFile)))
   const admin = join(directory, adminFolder)
   const problems: Problem[] = []
   const notes: string[] = []
   if (!hasRotated(admin, caFile)) return { problems, notes }
+  // It loads the X.509 library, which would double the cost of `status`.
+  const { readPlan } = await import('./admin-folder.js')
   try {
-    const expected = expectedCas(directory)
+    const expected = expectedCas(directory, readPlan(directory))
     for (const report of sortedByName(reports)) {
       const { member, status, details, detailsError } = report
       if (details?.certificates.some(({ trusted }) => trusted?.cas.length)) {
@@ -66,8 +67,8 @@ function hasRotated(admin: string, caFile: string): boolean {
   }
 }
 
-function expectedCas(directory: string): ExpectedCas[] {
-  const [admin, plan] = [join(directory, adminFolder), readPlan(directory)]
+function expectedCas(directory: string, plan: ClusterPlan): ExpectedCas[] {
+  const admin = join(directory, adminFolder)
   return caNames.map((ca) => {
     const cas = ownCas(admin, ca, plan)
     // `start` appends the new CA, and `finish` leaves only that one.

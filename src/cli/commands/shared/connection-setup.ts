@@ -1,19 +1,18 @@
 // Completes a command's connection flags from DNS or the terminal, and says which ones are missing.
+// Every command runs this, so what few of them need is imported on use.
 
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import { endpointOf } from '../../../base/network/address.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { lacksCredentials, startAdvice } from '../../../client/index.js'
-import { NameResolver } from '../../../net/dns/index.js'
+import type { NameResolver } from '../../../net/dns/index.js'
 import { printProblem } from '../../output/printing.js'
 import { clientFlags } from '../../parsing/command-definition.js'
 import { type FlagValue, isGiven } from '../../parsing/flag.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags } from './client-flags.js'
-import { askPasswords } from './prompts.js'
-import { chooseEndpoints } from './repeated-endpoints.js'
 
 type ServiceResolver = Pick<NameResolver, 'servicesOf'>
 
@@ -21,7 +20,7 @@ type ServiceResolver = Pick<NameResolver, 'servicesOf'>
 export async function completeConnection(
   command: Subcommand,
   process: CommandProcess,
-  resolver: ServiceResolver = new NameResolver(systemClock),
+  resolver?: ServiceResolver,
 ): Promise<Subcommand> {
   const takes = (name: string) => name in command.flags
   if (command.name === 'export' && command.flags.from !== undefined) {
@@ -38,17 +37,23 @@ export async function completeConnection(
   const domain = flags.get('discovery-srv')
   const isOverridden = !flags.has('discovery-srv') && flags.get('endpoints') !== undefined
   if (takes('endpoints') && domain && !isOverridden) {
-    values.endpoints = [(await discover(domain, flags, resolver)).join()]
+    values.endpoints = [
+      (await discover(domain, flags, resolver ?? (await systemResolver()))).join(),
+    ]
   }
   for (const prefix of ['', 'from-', 'to-'] as const) {
     if (takes(`${prefix}user`) && flags.lacksPassword(prefix) && process.stdin?.isTTY) {
       const prompt = `Password for ${quote(flags.get(`${prefix}user`) ?? '')}: `
+      const { askPasswords } = await import('./prompts.js')
       values[`${prefix}password`] = (await askPasswords([prompt], process))[0]
     }
   }
   const completed = { ...command, flags: values } as Subcommand
   const lists = typeof values.endpoints === 'object' ? values.endpoints.toReversed() : []
-  if (lists.length > 1) values.endpoints = [await chooseEndpoints(lists, completed, process)]
+  if (lists.length > 1) {
+    const { chooseEndpoints } = await import('./repeated-endpoints.js')
+    values.endpoints = [await chooseEndpoints(lists, completed, process)]
+  }
   return completed
 }
 
@@ -71,6 +76,11 @@ function adviceOn(message: string, name: Subcommand['name']): string | undefined
   const start = name === 'status' ? undefined : startAdvice(message)
   if (start === undefined || isMirror) return start
   return `${start}; to use another server, pass --endpoints or set ETCDCTL_ENDPOINTS`
+}
+
+async function systemResolver(): Promise<ServiceResolver> {
+  const { NameResolver } = await import('../../../net/dns/name-resolver.js')
+  return new NameResolver(systemClock)
 }
 
 async function discover(

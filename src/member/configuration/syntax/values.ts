@@ -1,6 +1,10 @@
 import { getCiphers } from 'node:tls'
 import * as v from 'valibot'
-import { parseGoDuration, parseGoInteger } from '../../../base/encoding/go-syntax.js'
+import {
+  parseGoBoolean,
+  parseGoDuration,
+  parseGoInteger,
+} from '../../../base/encoding/go-syntax.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import type { CompactionRetention } from '../../../store/index.js'
 
@@ -88,11 +92,7 @@ export function wordsOf(schema: ValueSchema<unknown>): readonly string[] {
 
 /** A boolean in Go syntax. */
 export function booleanValue(): ValueSchema<boolean> {
-  return v.pipe(
-    v.string(),
-    v.regex(/^(1|t|T|true|TRUE|True|0|f|F|false|FALSE|False)$/, 'must be true or false'),
-    v.transform((text) => /^[1tT]/.test(text)),
-  )
+  return v.pipe(v.string(), v.transform(parseGoBoolean), v.boolean('must be true or false'))
 }
 
 /** Parses an empty string as undefined, and anything else with `schema`. */
