@@ -13,12 +13,12 @@ import type { Rpc } from './transport/rpc.js'
 export function localRpc(starter: CallStarter | undefined, endpoints: readonly string[]): Rpc {
   const rpc: Rpc = {
     endpoints,
-    async call(method, init, { signal, reason } = {}) {
+    async call(method, init, { signal, reason, onMessage } = {}) {
       try {
         const request = method.request.encode(method.request.create(init))
         const start = (receiver: CallReceiver) =>
           new LocalCall(starter, method.path, { request, reason }, receiver)
-        return method.response.decode(await responseOf(start, signal))
+        return method.response.decode(await responseOf(start, signal, onMessage))
       } catch (error) {
         throw signal?.aborted ? writeCanceledError(signal.reason) : error
       }
@@ -32,7 +32,7 @@ export function localRpc(starter: CallStarter | undefined, endpoints: readonly s
   return rpc
 }
 
-/** Both ends of an in-process unary call. */
+/** Both ends of an in-process call with one request. */
 class LocalCall implements CallTransport {
   readonly timeoutMs = undefined
   readonly peer = inProcessPeer

@@ -251,6 +251,7 @@ const table: MethodTable = {
       cost: 'waits',
     }),
     Append: write('by-keys', ['metastore/topics/append'], { cost: 'waits' }),
+    AppendMany: write('by-keys', [], { cost: 'waits' }),
     Read: read('by-keys', ['metastore/topics/read'], { movable: true, cost: 'waits' }),
     Follow: read('by-keys', ['metastore/topics/follow'], { cost: 'waits' }),
     Wait: read('by-keys', ['metastore/topics/wait'], { cost: 'waits' }),

@@ -31,7 +31,7 @@ const topicsMethods: Methods = {
     1,
     'create delete createPartitions alterConfig alterReplicas reassign electPreferred',
   ),
-  ...optionsAt(1, 'describe acceptLoss quorum append read follow wait exportRecords'),
+  ...optionsAt(1, 'describe acceptLoss quorum append appendMany read follow wait exportRecords'),
   catalog: { ...optionsAt(1, 'describe list reassignments'), find: 2 },
   brokers: { ...optionsAt(1, 'list register unregister'), registerAll: 0 },
 }

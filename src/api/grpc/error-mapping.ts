@@ -39,6 +39,11 @@ const serverFaults: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'invariant-violated',
 ])
 
+/** Whether {@link errorMapping} logs the error. */
+export function isServerFault(thrown: unknown): boolean {
+  return !(thrown instanceof MetastoreError) || serverFaults.has(thrown.code)
+}
+
 /**
  * Maps errors to gRPC statuses. Anything other than a MetastoreError becomes Unknown with its own
  * message. Those errors and server faults are logged.
@@ -50,7 +55,7 @@ export function errorMapping(memberLogger: Logger): ErrorToStatus {
       logger.error('unexpected error in request handler', { error: thrown })
       return { code: statusNumbers.Unknown, message: messageOf(thrown) }
     }
-    if (serverFaults.has(thrown.code))
+    if (isServerFault(thrown))
       logger.error('request failed with an internal error', { error: thrown })
     return statusOf(call === undefined ? thrown : withoutUnsafeRetry(thrown, call))
   }

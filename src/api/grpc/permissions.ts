@@ -27,7 +27,8 @@ export function identify(
   { kind, path }: MethodDescriptor<unknown, unknown>,
   context: CallContext,
 ): void {
-  const isStream = kind !== 'unary'
+  // A write that streams its results is authenticated like any other write.
+  const isStream = kind !== 'unary' && methodRows.get(path)?.effect !== 'write'
   const credentials = () => credentialsOf(context)
   if (context.peer === inProcessPeer) context.caller = program
   else context.caller = isStream ? auth.identifyStream(credentials) : auth.identify(credentials)

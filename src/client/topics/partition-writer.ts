@@ -5,16 +5,11 @@ import { type Random, randomPositiveId } from '../../base/random.js'
 import { type Clock, withDeadline } from '../../base/time/clock.js'
 import { nextTurn } from '../../base/time/timers.js'
 import { Retries } from '../concurrency/index.js'
+import { framingBytes, maxRequestBytes } from './append-queue.js'
 import type { SharedAppends } from './shared-appends.js'
 import { topicRetryPolicy } from './topic-calls.js'
 
-/** Fits into a request whatever the server's `--max-request-bytes`, which gets 512 KiB of slack. */
-const maxBatchBytes = 500_000
 const maxBatchRecords = 10_000
-/** A record's tag and length in the request. */
-const framingBytes = 5
-/** Lets the server's 10 s search for a leader end before the request times out. */
-const verdictWaitMs = 2000
 
 /** Where a record is stored. */
 export interface RecordPosition {
@@ -32,6 +27,8 @@ export interface QueuedRecord {
 
 interface PartitionWriterOptions {
   readonly appends: SharedAppends
+  /** The same for all writers of a producer, whose batches may share a request. */
+  readonly owner: object
   readonly clock: Clock
   readonly random: Random
   readonly topic: string
@@ -64,7 +61,7 @@ export class PartitionWriter {
     const last = this.#batches.at(-1)
     const sizeBytes = record.bytes.length + framingBytes
     this.#lastBatchBytes += sizeBytes
-    if (last && last.length < maxBatchRecords && this.#lastBatchBytes <= maxBatchBytes) {
+    if (last && last.length < maxBatchRecords && this.#lastBatchBytes <= maxRequestBytes) {
       last.push(record)
     } else {
       this.#batches.push([record])
@@ -117,17 +114,17 @@ export class PartitionWriter {
   }
 
   async #append(batch: readonly QueuedRecord[], signal: CancelSource): Promise<number | undefined> {
-    const { appends, clock, topic, topicId, partition, shouldAvoid } = this.#options
+    const { appends, owner, clock, topic, topicId, partition, shouldAvoid } = this.#options
     const producerId = this.#producerId
     const records = batch.map(({ bytes }) => bytes)
     const request = { topic, topicId, partition, records, producerId, sequence: this.#sequence++ }
     // Only the partition that may have stored a batch can recognise its duplicate.
     let canMove = batch.every(({ isMovable }) => isMovable)
-    const attempt = async (): Promise<number | undefined> => {
+    const attempt = async (retries: number): Promise<number | undefined> => {
       try {
-        // A retry by the connection would hide an attempt with an unknown outcome.
-        const options = canMove ? { repeatable: false, waitMs: verdictWaitMs } : {}
-        return (await appends.append(request, signal, options)).baseOffset
+        // Only an Append waits for a leader, and lets the connection deal with any error.
+        const group = retries === 0 ? owner : undefined
+        return await appends.append({ request, signal, group, needsVerdict: canMove })
       } catch (error) {
         canMove &&= hasCode(error, 'partition-leaderless', 'unreachable')
         if (!canMove || signal.aborted || !shouldAvoid()) throw error

@@ -231,6 +231,7 @@ export class Producer<Value> implements AsyncDisposable {
     if (writer === undefined) {
       writer = new PartitionWriter({
         appends: SharedAppends.of(this.#reads, this.#context.connection.clock),
+        owner: this,
         clock: this.#context.connection.clock,
         random: this.#random,
         topic: this.#name,

@@ -4,6 +4,7 @@ import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import {
   alterReplicasMethod,
   alterTopicConfigMethod,
+  appendManyMethod,
   appendMethod,
   createPartitionsMethod,
   createTopicMethod,
@@ -45,6 +46,8 @@ export class TopicCalls {
   readonly members = this.#method(memberListMethod)
   readonly list = this.#method(listTopicsMethod)
   readonly append = this.#method(appendMethod)
+  // A repeat would also resend the batches that have their results.
+  readonly appendMany = this.#method(appendManyMethod, { repeatable: false })
   readonly read = this.#method(readMethod)
   readonly wait = this.#method(waitMethod)
   readonly quorum = this.#method(describeQuorumMethod)

@@ -29,6 +29,7 @@ export type StartCall = (receiver: CallReceiver) => OpenCall
 export function responseOf(
   start: (receiver: CallReceiver) => Pick<OpenCall, 'cancel'>,
   signal: CancelSignal | undefined,
+  onMessage?: (bytes: Buffer) => void,
 ): Promise<Buffer> {
   if (signal?.aborted) return Promise.reject(signal.reason)
   return new Promise((resolve, reject) => {
@@ -40,6 +41,7 @@ export function responseOf(
     const call = start({
       onMessage: (bytes) => {
         response ??= bytes
+        onMessage?.(bytes)
       },
       onEnd: (end) => {
         signal?.removeEventListener('abort', abort)

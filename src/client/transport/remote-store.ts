@@ -293,7 +293,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   async #retry(
     attempt: Attempt,
     signal: CancelSignal,
-    { repeatable = false, onRetry }: RpcOptions,
+    { repeatable = false, onRetry, onMessage }: RpcOptions,
   ): Promise<Buffer> {
     const startMs = this.#clock.nowMs()
     let unreachable: MetastoreError | undefined
@@ -304,7 +304,7 @@ export class RemoteStore implements StoreCalls, Rpc {
         link = await attempt.connect(signal)
         // From here on the request may take effect, so a timeout must not claim that it was never sent.
         unreachable = undefined
-        return await responseOf(attempt.startOn(link), signal)
+        return await responseOf(attempt.startOn(link), signal, onMessage)
       } catch (error) {
         if (link !== undefined) this.#failOver(link, error)
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)

@@ -23,13 +23,15 @@ export interface RpcOptions {
   readonly waitMs?: number
   /** Called after each failed attempt that the connection will repeat. */
   readonly onRetry?: (error: unknown) => void
+  /** For a method that streams its responses: receives each one, still encoded. Must not throw. */
+  readonly onMessage?: (bytes: Buffer) => void
 }
 
 /** Calls any gRPC method, over the network or in process. */
 export interface Rpc {
   /** The servers that requests go to. */
   readonly endpoints: readonly string[]
-  /** Makes a unary request. Unless it is `repeatable`, it is retried only if it had no effect. */
+  /** Returns the first response once the request has succeeded. Unless it is `repeatable`, it is retried only if it had no effect. */
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Partial<Request>,

@@ -8,6 +8,7 @@ import type { CallerOptions, ReplicatedStore } from '../../store/index.js'
 import type {
   AcceptDataLossRequest,
   AlterReplicasRequest,
+  AppendManyRequest,
   AppendRequest,
   AppendResponse,
   CreateTopicRequest,
@@ -64,6 +65,10 @@ export interface TopicsOptions {
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
 }
+
+export type AppendOptions = CallerOptions & OrderOptions
+
+const maxBatchesPerRequest = 1000
 
 type Handler<Request, Response> = (request: Request, options: CallerOptions) => Promise<Response>
 
@@ -166,13 +171,30 @@ export class Topics {
   }
 
   /** See {@link PartitionCalls.append}. */
-  async append(
-    request: AppendRequest,
-    options: CallerOptions & OrderOptions,
-  ): Promise<AppendResponse> {
+  async append(request: AppendRequest, options: AppendOptions): Promise<AppendResponse> {
     const admitted = await this.#admit('write', [request.topic], options)
     const { partitions } = await this.#begin()
     return this.#appendOrder.append(request, () => partitions.append(request, admitted), options)
+  }
+
+  /**
+   * Starts one append per batch, and returns their outcomes in the same order. None waits for a
+   * leader, because a thousand that poll for one would keep the member busy.
+   */
+  async appendMany(
+    { topic, topicId, batches }: AppendManyRequest,
+    options: AppendOptions,
+  ): Promise<Promise<AppendResponse>[]> {
+    const admitted = { ...(await this.#admit('write', [topic], options)), skipsLeaderWait: true }
+    if (batches.length > maxBatchesPerRequest) {
+      const message = `the request has ${batches.length} batches, but the limit is ${maxBatchesPerRequest}: split it`
+      throw new MetastoreError('request-too-large', message)
+    }
+    const { partitions } = await this.#begin()
+    return batches.map(({ partition, records, producerId, sequence }) => {
+      const request = { topic, topicId, partition, records, producerId, sequence }
+      return this.#appendOrder.append(request, () => partitions.append(request, admitted), options)
+    })
   }
 
   /** See {@link PartitionCalls.read}. */

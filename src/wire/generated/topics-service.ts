@@ -6,6 +6,8 @@ import {
   AlterReplicasResponse,
   AlterTopicConfigRequest,
   AlterTopicConfigResponse,
+  AppendManyRequest,
+  AppendManyResponse,
   AppendRequest,
   AppendResponse,
   CreatePartitionsRequest,
@@ -152,6 +154,13 @@ export const appendMethod = {
   response: AppendResponse,
 } as const
 
+export const appendManyMethod = {
+  path: '/metastore.v1.Topics/AppendMany',
+  kind: 'server-stream',
+  request: AppendManyRequest,
+  response: AppendManyResponse,
+} as const
+
 export const readMethod = {
   path: '/metastore.v1.Topics/Read',
   kind: 'unary',
@@ -197,6 +206,7 @@ export const TopicsService = {
   describeQuorum: describeQuorumMethod,
   acceptDataLoss: acceptDataLossMethod,
   append: appendMethod,
+  appendMany: appendManyMethod,
   read: readMethod,
   follow: followMethod,
   wait: waitMethod,

@@ -140,6 +140,7 @@ const table: Record<string, Record<string, Sample>> = {
     DescribeQuorum: ['reader', topic],
     AcceptDataLoss: ['writer', topic, /partition 0/],
     Append: ['writer', { ...records, records: [key] }],
+    AppendMany: ['writer', { ...records, batches: [{ records: [key] }] }],
     Read: ['reader', records],
     Follow: ['reader', records],
     // Reports a forbidden partition as ready, whatever it holds.

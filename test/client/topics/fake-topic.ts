@@ -5,7 +5,10 @@ import { nextTurn } from '../../../src/base/time/timers.js'
 import { textClient } from '../../../src/client/index.js'
 import { Producers } from '../../../src/topics/partitions/records/producers.js'
 import {
+  type AppendManyRequest,
+  AppendManyResponse,
   type AppendRequest,
+  AppendResult,
   Partition,
   type ReadRequest,
   Topic,
@@ -19,7 +22,10 @@ export class FakeTopic {
   readonly logs: Buffer[][]
   producers: Producers[]
   firstOffset = 0
+  /** Batches, whichever request they came in. */
   appends = 0
+  /** The number of batches in each AppendMany. */
+  readonly combined: number[] = []
   reads = 0
   losesResponses = false
   /** Like the server, which looks for a leader for 10 s. */
@@ -35,6 +41,10 @@ export class FakeTopic {
   /** By partition. */
   epochs: { id: string; offset: number }[][] = []
   readonly offline = new Set<number>()
+  /** Their appends get no result until they are removed from here. */
+  readonly slow = new Set<number>()
+  /** By partition, thrown by its next append. */
+  readonly appendErrors = new Map<number, MetastoreError>()
   /** Thrown by the next requests of any kind. */
   readonly errors: MetastoreError[] = []
   readonly readErrors: MetastoreError[] = []
@@ -60,12 +70,12 @@ export class FakeTopic {
       },
     },
     rpc: {
-      call: async ({ path }, request, { signal, onRetry }) => {
+      call: async ({ path }, request, { signal, onRetry, onMessage }) => {
         this.requests++
         this.mostOpen = Math.max(this.mostOpen, ++this.open)
         try {
           if (this.errors.length > 0) throw this.errors.shift()
-          return await this[path.split('/').at(-1)](request, signal, onRetry)
+          return await this[path.split('/').at(-1)](request, signal, onRetry, onMessage)
         } finally {
           this.open--
         }
@@ -124,6 +134,10 @@ export class FakeTopic {
     this.appends++
     if (this.holdsAppends && this.offline.has(partition)) await pause(this.clock, 10_000, signal)
     if (this.offline.has(partition)) throw new MetastoreError('partition-leaderless')
+    while (this.slow.has(partition) && !signal.aborted) await pause(this.clock, 50, signal)
+    if (signal.aborted) throw new MetastoreError('request-canceled')
+    const error = this.appendErrors.get(partition)
+    if (this.appendErrors.delete(partition)) throw error
     const log = this.logs[partition]
     const header = { producerId, sequence, dateMs: 0 }
     const baseOffset = this.producers[partition].add(header as never, log.length)
@@ -131,6 +145,22 @@ export class FakeTopic {
     if (baseOffset === log.length) log.push(...records)
     if (this.losesResponses) throw new MetastoreError('leader-failed')
     return { baseOffset }
+  }
+
+  async AppendMany({ batches }: AppendManyRequest, signal, _onRetry, onMessage) {
+    this.combined.push(batches.length)
+    const append = async (request) => {
+      if (this.offline.has(request.partition)) throw new MetastoreError('partition-leaderless')
+      return this.Append(request, signal)
+    }
+    const failure = ({ code, message }) => ({ errorCode: code, errorMessage: message })
+    await Promise.all(
+      batches.map(async (request, batch) => {
+        const result = AppendResult.create({ batch, ...(await append(request).catch(failure)) })
+        if (!signal.aborted) onMessage(AppendManyResponse.encode({ results: [result] }))
+      }),
+    )
+    if (signal.aborted) throw new MetastoreError('request-canceled')
   }
 
   Read({ partition, offset = 0, maxRecords, maxBytes }: ReadRequest) {

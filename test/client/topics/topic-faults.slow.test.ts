@@ -26,7 +26,7 @@ describe('a producer', () => {
     const producer = topic.client.topics.producer('t')
     topic.losesResponses = true
     const first = producer.send('a')
-    await turns(2)
+    await turns(3)
     const second = producer.send('b')
     await topic.run(100)
     topic.losesResponses = false
@@ -41,7 +41,7 @@ describe('a producer', () => {
     const producer = topic.client.topics.producer('t', { timeoutMs: 50 })
     topic.losesResponses = true
     const first = producer.send('a').catch((error) => error.message)
-    await turns(2)
+    await turns(3)
     const second = producer.send('b').catch((error) => error.message)
     await topic.clock.advance(50)
     expect(await first).toContain('may or may not have been appended')
@@ -59,7 +59,7 @@ describe('a producer', () => {
     await producer.send('first', { partition: 1 })
     topic.offline.add(0)
     for (const text of numbers(4)) void producer.send(text)
-    await turns(2)
+    await turns(3)
     const pinned = producer.send('pinned', { partition: 0 })
     for (const text of ['4', '5']) void producer.send(text)
     await topic.run(4000)
@@ -74,7 +74,7 @@ describe('a producer', () => {
     const producer = topic.client.topics.producer('t')
     topic.losesResponses = true
     for (const text of numbers(2)) void producer.send(text)
-    await turns(3)
+    await turns(4)
     topic.losesResponses = false
     topic.offline.add(0)
     await topic.run(5000)

@@ -30,4 +30,19 @@ describe.each(ways)('topics (%s)', (way) => {
     })
     expect([await topics.delete('t'), await topics.delete('t')]).toEqual([true, false])
   })
+
+  test('report the position or the error of each partition that a producer sends to', async () => {
+    await using served = await ServedClient.create(way)
+    const { topics } = served.client
+    await topics.create('t', { partitions: 2 })
+    await using producer = topics.producer('t')
+    await producer.send('first', { partition: 1 })
+    const sent = [0, 5, 1].map((partition) => producer.send('a', { partition }))
+    const message = 'topic t has no partition 5 (valid range: 0 to 1)'
+    expect(await Promise.allSettled(sent)).toMatchObject([
+      { value: { partition: 0, offset: 0 } },
+      { reason: { code: 'topic-not-found', message } },
+      { value: { partition: 1, offset: 1 } },
+    ])
+  })
 })

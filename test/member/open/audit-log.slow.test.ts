@@ -4,7 +4,10 @@ import http2 from 'node:http2'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { connectStore } from '../../../src/client/connect.js'
 import { connect, Metastore, TestClock } from '../../../src/index.js'
+import { TopicsService } from '../../../src/wire/generated/services.js'
+import { AppendBatch } from '../../../src/wire/index.js'
 import { runLine } from '../../support/run-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -67,6 +70,31 @@ test('logs changes from every source, and no reads', async () => {
     { action: 'KV.Compact', outcome: 'failed', error: 'future-revision', targetRevision: 99 },
     { action: 'Topics.CreateTopic', outcome: 'ok', topic: 't', partitions: 1 },
     { action: 'Topics.Append', outcome: 'ok', topic: 't', records: 1, offset: 0 },
+  ])
+})
+
+test('logs each batch of a combined append with its own outcome, or the denied request', async () => {
+  const users = { root: { password: 'secret' }, ann: { password: 'secret' } }
+  const { server, closeAndRead } = await start({ auth: { users, bcryptCost: 4 } })
+  await using _server = server
+  await server.client.topics.create('t', { partitions: 2 })
+  const records = [Buffer.from('secret')]
+  const batches = [7, 1].map((partition) => AppendBatch.create({ partition, records }))
+  const appendAs = async (user: string) => {
+    const store = connectStore(server.endpoints, { user, password: 'secret' })
+    const request = { topic: 't', batches }
+    await store
+      .call(TopicsService.appendMany, request, { reason: 'why' })
+      .finally(() => store.close())
+  }
+  await appendAs('root')
+  await expect(appendAs('ann')).rejects.toMatchObject({ code: 'permission-denied' })
+  const lines = (await closeAndRead()).filter(({ action }) => action.startsWith('Topics.Append'))
+  const batch = { action: 'Topics.Append', author: 'root', reason: 'why', topic: 't', records: 1 }
+  expect(lines).toMatchObject([
+    { ...batch, partition: 7, outcome: 'failed', error: 'topic-not-found' },
+    { ...batch, partition: 1, outcome: 'ok', offset: 0 },
+    { action: 'Topics.AppendMany', outcome: 'denied', author: 'ann', topic: 't' },
   ])
 })
 

@@ -74,12 +74,17 @@ async function setUp({ enables = true } = {}) {
   const append = AppendRequest.create({ topic: 'orders', records: [Buffer.from('from ann')] })
   const wait = { partitions: [{ topic: 'orders', topicId, partition: 0, offset: 1 }], waitMs: 1 }
   const quorum = DescribeQuorumRequest.create({ name: 'orders' })
+  const appendMany = async (options) => {
+    const request = { topic: 'orders', topicId, batches: [append] }
+    return Promise.all(await topics.appendMany(request, options))
+  }
   const outcomes = async (caller) => ({
     waitIsReady: (await clock.complete(topics.wait(wait, { caller }))).ready.length > 0,
     read: await outcomeOf(topics.read(read, { caller })),
     follow: await outcomeOf(topics.follow(read, { caller }).next()),
     quorum: await outcomeOf(topics.quorum(quorum, { caller })),
     append: await outcomeOf(topics.append(append, { caller })),
+    appendMany: await outcomeOf(appendMany({ caller })),
   })
   /** Cuts a member off from the key-value store's group only. */
   const lag = async (id) => {
@@ -98,12 +103,14 @@ async function setUp({ enables = true } = {}) {
     lag,
     read,
     append,
+    appendMany,
   }
 }
 
 function all(outcome) {
   const waitIsReady = outcome !== 'served'
-  return { waitIsReady, read: outcome, follow: outcome, quorum: outcome, append: outcome }
+  const appends = { append: outcome, appendMany: outcome }
+  return { waitIsReady, read: outcome, follow: outcome, quorum: outcome, ...appends }
 }
 
 describe('through a member that has missed a grant', () => {
@@ -112,6 +119,7 @@ describe('through a member that has missed a grant', () => {
     read: ({ topics, read }, options) => topics.read(read, options),
     follow: ({ topics, read }, options) => topics.follow(read, options).next(),
     append: ({ topics, append }, options) => topics.append(append, options),
+    appendMany: ({ appendMany }, options) => appendMany(options),
     quorum: ({ topics }, options) => topics.quorum(quorum, options),
     list: ({ topics }, options) => topics.catalog.list(ListTopicsRequest.create({}), options),
     async wait({ topics, topicId }, options) {
@@ -166,14 +174,18 @@ describe('through a member that lags', () => {
     const waitIsReady = withToken === 'served' || withCertificate !== 'served'
     expect(await outcomes(certificate())).toEqual({ ...all(withCertificate), waitIsReady })
     const appended = [withToken, withCertificate].filter((each) => each === 'served')
-    expect(await topic.read()).toHaveLength(1 + appended.length)
+    expect(await topic.read()).toHaveLength(1 + 2 * appended.length)
   })
 
   test('a user who may only read any more cannot append', async () => {
     const { change, certificate, outcomes, lag } = await setUp()
     await lag(entry)
     await change(grant(PermissionType.READ))
-    expect(await outcomes(certificate())).toEqual({ ...all('served'), append: denied })
+    expect(await outcomes(certificate())).toEqual({
+      ...all('served'),
+      append: denied,
+      appendMany: denied,
+    })
   })
 
   test('a signed token is bound to its auth revision', async () => {

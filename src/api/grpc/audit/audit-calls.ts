@@ -3,11 +3,17 @@ import type { MetastoreError } from '../../../base/errors/errors.js'
 import type { CallContext, CallStatus } from '../../../net/rpc/call-context.js'
 import type { HostOptions } from '../../../net/rpc/host.js'
 import type { Interceptor } from '../../../net/rpc/interceptor.js'
-import type { ResponseSink, Route, StreamHandler } from '../../../net/rpc/method.js'
+import type { ResponseSink, Route, StreamHandler, StreamRoute } from '../../../net/rpc/method.js'
 import type { Sender } from '../../../net/rpc/requests/request-limits.js'
 import { ServerCall } from '../../../net/rpc/server-call.js'
-import { WatchService } from '../../../wire/generated/services.js'
-import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../../../wire/index.js'
+import { TopicsService, WatchService } from '../../../wire/generated/services.js'
+import type {
+  AppendManyRequest,
+  AppendManyResponse,
+  WatchCreateRequest,
+  WatchRequest,
+  WatchResponse,
+} from '../../../wire/index.js'
 import { methodRows } from '../../../wire/methods.js'
 import { credentialsOf } from '../permissions.js'
 import { type AuditLog, type AuditOrigin, denials } from './audit-log.js'
@@ -22,7 +28,10 @@ type Requests = WeakMap<Sender, unknown>
 export function withAudit({ routes, interceptors = [] }: Services, log: AuditLog): Services {
   const requests: Requests = new WeakMap()
   return {
-    routes: routes.map((route) => withWatchDenials(withSenderDenials(route, log, requests), log)),
+    routes: routes
+      .map((route) => withSenderDenials(route, log, requests))
+      .map((route) => withWatchDenials(route, log))
+      .map((route) => withBatchLines(route, log)),
     // First, so that it sees the requests that other interceptors reject.
     interceptors: [auditInterceptor(log, requests), ...interceptors],
   }
@@ -40,6 +49,7 @@ function auditInterceptor(log: AuditLog, requests: Requests): Interceptor {
       const error = errorOf(status)
       const isDenied = error !== undefined && denials.includes(error)
       if (isRead && !isDenied && !isDownload(action, request)) return
+      if (path === TopicsService.appendMany.path && error === undefined) return
       log.record({ action, origin: originOf(context), request, response, error })
     }
     if (kind === 'unary') return { onRequest, onEnd }
@@ -101,17 +111,11 @@ function withSenderDenials(route: Route, log: AuditLog, requests: Requests): Rou
 /** A denied watch is canceled by a response, and its stream continues. */
 function withWatchDenials(route: Route, log: AuditLog): Route {
   if (route.method.path !== WatchService.watch.path || !('stream' in route)) return route
-  const stream: StreamHandler<WatchRequest, WatchResponse> = (requests, sink, context) => {
+  return observed<WatchRequest, WatchResponse>(route, (context) => {
     const running = new Map<bigint, WatchCreateRequest | undefined>()
     // The handler responds to each create request before it reads the next.
-    let latest: WatchCreateRequest | undefined
-    async function* observed(): AsyncGenerator<WatchRequest> {
-      for await (const request of requests) {
-        latest = request.createRequest
-        yield request
-      }
-    }
-    const observe = ({ created, canceled, watchId, cancelReason }: WatchResponse) => {
+    return ({ created, canceled, watchId, cancelReason }, latestRequest) => {
+      const latest = latestRequest?.createRequest
       if (created && !canceled) running.set(watchId, latest)
       if (!canceled) return
       const request = created ? latest : running.get(watchId)
@@ -119,14 +123,50 @@ function withWatchDenials(route: Route, log: AuditLog): Route {
       const error = denials.find((code) => cancelReason.endsWith(errorCatalogue[code].message))
       if (error) log.record({ action: 'Watch.Watch', origin: originOf(context), request, error })
     }
-    const observing: ResponseSink<WatchResponse> = {
+  })
+}
+
+/** Each batch of an AppendMany is logged as the Append that it replaces, with its own outcome. */
+function withBatchLines(route: Route, log: AuditLog): Route {
+  if (route.method.path !== TopicsService.appendMany.path || !('stream' in route)) return route
+  return observed<AppendManyRequest, AppendManyResponse>(
+    route,
+    (context) =>
+      ({ results }, sent) => {
+        const origin = originOf(context)
+        for (const { batch, baseOffset, errorCode } of results) {
+          const request = { topic: sent?.topic, ...sent?.batches[batch] }
+          const outcome = errorCode
+            ? { error: errorCode as ErrorCode }
+            : { response: { baseOffset } }
+          log.record({ action: 'Topics.Append', origin, request, ...outcome })
+        }
+      },
+  )
+}
+
+/** Shows each response, even one for a client that has left, to its call's observer, with the latest request. */
+function observed<Request, Response>(
+  route: StreamRoute,
+  observerOf: (context: CallContext) => (response: Response, latest: Request | undefined) => void,
+): Route {
+  const stream: StreamHandler<Request, Response> = (requests, sink, context) => {
+    const observe = observerOf(context)
+    let latest: Request | undefined
+    async function* remembered(): AsyncGenerator<Request> {
+      for await (const request of requests) {
+        latest = request
+        yield request
+      }
+    }
+    const observing: ResponseSink<Response> = {
       send(response) {
-        observe(response)
+        observe(response, latest)
         return sink.send(response)
       },
       onDrain: (listener) => sink.onDrain(listener),
     }
-    return route.stream(observed(), observing, context)
+    return route.stream(remembered(), observing, context)
   }
   return { ...route, stream: stream as StreamHandler<unknown, unknown> }
 }

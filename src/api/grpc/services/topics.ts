@@ -1,7 +1,9 @@
-import { type Route, unary } from '../../../net/rpc/method.js'
-import type { Topics } from '../../../topics/controller/index.js'
+import type { CallContext } from '../../../net/rpc/call-context.js'
+import { type Route, stream, unary } from '../../../net/rpc/method.js'
+import type { AppendOptions, Topics } from '../../../topics/controller/index.js'
 import { TopicsService } from '../../../wire/generated/services.js'
 import { callOptions, storeRoute, streamingRoute } from '../call-options.js'
+import { sendResults } from './append-results.js'
 
 /** metastore.v1.Topics. */
 export function topicsRoutes(topics: Topics): Route[] {
@@ -34,13 +36,12 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.describeQuorum, (request, options) => topics.quorum(request, options)),
     storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
     storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
-    unary(service.append, (request, context) =>
-      topics.append(request, {
-        ...callOptions(context),
-        timeoutMs: context.timeoutMs,
-        watchUploads: () => context.watchUploads?.(),
-      }),
-    ),
+    unary(service.append, (request, context) => topics.append(request, appendOptions(context))),
+    stream(service.appendMany, async (requests, sink, context) => {
+      for await (const request of requests) {
+        return sendResults(await topics.appendMany(request, appendOptions(context)), sink)
+      }
+    }),
     storeRoute(service.read, (request, options) => topics.read(request, options)),
     storeRoute(service.wait, (request, options) => topics.wait(request, options)),
     streamingRoute(
@@ -51,4 +52,12 @@ export function topicsRoutes(topics: Topics): Route[] {
       },
     ),
   ]
+}
+
+function appendOptions(context: CallContext): AppendOptions {
+  return {
+    ...callOptions(context),
+    timeoutMs: context.timeoutMs,
+    watchUploads: () => context.watchUploads?.(),
+  }
 }

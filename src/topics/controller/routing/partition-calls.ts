@@ -55,6 +55,11 @@ interface CalledPartition extends PartitionName {
   topicId?: number | undefined
 }
 
+interface RoutingOptions extends AdmittedOptions {
+  /** Fail with `partition-leaderless` unless the leader that this member knows takes the request. */
+  readonly skipsLeaderWait?: boolean
+}
+
 interface PartitionCallsParts {
   readonly broker: LocalBroker
   readonly clock: Clock
@@ -76,7 +81,7 @@ export class PartitionCalls {
    * @throws MetastoreError `topic-not-found`, `partition-leaderless`, `sequence-out-of-order`, or
    * `leader-failed` (outcome unknown)
    */
-  async append(request: AppendRequest, options: AdmittedOptions): Promise<AppendResponse> {
+  async append(request: AppendRequest, options: RoutingOptions): Promise<AppendResponse> {
     const append = AppendRequest.create({ ...request, topic: '', partition: 0, topicId: 0 })
     const { producerId, topic } = request
     const { admission } = options
@@ -171,7 +176,7 @@ export class PartitionCalls {
   /** Sends a request to the partition leader, following leader changes until the timeout. */
   async #askLeader(
     name: CalledPartition,
-    options: CallerOptions,
+    options: RoutingOptions,
     ask: (leader: bigint, groupId: bigint, signal: CancelSignal) => Promise<Buffer>,
     waitMs = 0,
   ): Promise<Buffer> {
@@ -201,6 +206,7 @@ export class PartitionCalls {
           }
         }
         await broker.health.requireNotLost(name.topic, name.partition, source)
+        if (options.skipsLeaderWait) throw deadline.timeoutError()
         await pause(clock, retryDelayMs, source)
         if (source.aborted) throw source.reason
       }
