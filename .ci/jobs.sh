@@ -84,6 +84,8 @@ install_packages() {
 set_up() (
   flock 9
   install_packages
+  # The command keeps its compiled code there, if the folder exists. Tests start it thousands of times.
+  mkdir -p "${XDG_CACHE_HOME:-$HOME/.cache}"
   if ((${#selected[@]} == ${#names[@]})) || ! npm ls --depth=0 &>/dev/null; then npm ci; fi
   node scripts/build-if-changed.js
 ) 9<.ci/jobs.sh
