@@ -34,6 +34,10 @@ const maxSeen = 30_000
  * Revisions per read. The window starts small, because most requests only need the newest changes.
  */
 const minWindow = 128
+/** The first read only finds out how many changes a revision has. */
+const probeWindow = 4
+/** A slice that reaches `maxChanges` is read again, so a window aims below that. */
+const aimedChanges = 0.75 * maxChanges
 
 /** History.List resumes within a revision, so a scan can stop wherever it reaches a limit. */
 export const resuming = {
@@ -119,7 +123,8 @@ export class HistoryList {
     }
     let last = before > 0 ? Math.min(before - 1, span.last) : span.last
     const start = last
-    let window = minWindow
+    let widest = minWindow
+    let window = probeWindow
     // Every request makes progress, even if it has to narrow its first window.
     while (last >= span.first && !this.#isFull && (this.#seen < maxSeen || last === start)) {
       const slice = isKey
@@ -127,14 +132,23 @@ export class HistoryList {
         : await this.#scan(Math.max(last - window + 1, span.first), last, 0)
       if (slice.stoppedAt > 0 && slice.first < last) {
         window = Math.ceil((isResumable ? last - slice.first + 1 : window) / 8)
+        widest = window
         continue
       }
+      const listed = this.#events.length
       last = this.#parts.state.keyValues.gaps.lastWritten(this.#add(slice))
       if (slice.stoppedAt > 0) return this.#response(slice.first, slice.stoppedAt)
-      window = Math.min(2 * window, maxWindow)
+      if (window === widest) widest = Math.min(2 * widest, maxWindow)
+      window = Math.min(widest, this.#windowToFill(window, this.#events.length - listed))
       await this.#turns.pause()
     }
     return this.#response(last >= span.first ? last + 1 : 0, 0)
+  }
+
+  /** The revisions that would fill the page, if they are like the last `window`, which had `found` changes. */
+  #windowToFill(window: number, found: number): number {
+    const missing = Math.min(limitOf(this.#request) - this.#events.length, aimedChanges)
+    return found === 0 ? Infinity : Math.ceil((window * missing) / found)
   }
 
   get #isFull(): boolean {
