@@ -47,7 +47,8 @@ export function mergeFlat(
   layers: readonly Layer[],
   options: FlatOptions,
   idOf: (key: string) => string,
-): Layer[] {
+): readonly Layer[] {
+  if (layers.length === 1) return layers
   const owners = new Map(
     layers.flatMap((layer) => layer.entries.map(([key]) => [idOf(key), layer])),
   )

@@ -182,10 +182,17 @@ export class Evaluator {
     } else text = this.#string(walk, text, depth, onFailure).text
     if (failure !== undefined) return failure
     const { inserted, deepest } = walk
-    const facts = { bytes: fromText(text).length, height: deepest - depth, inserted }
-    if (text !== '' && this.#isSecret(source, text)) return { ...facts, text: secretMask }
+    const [bytes, height] = [fromText(text).length, deepest - depth]
+    if (text !== '' && this.#isSecret(source, text))
+      return { bytes, height, inserted, text: secretMask }
     // The space around a JSON value is not in `bytes`, so copies of it would escape the size limit.
-    return { ...facts, text, stored: stored && isJson(stored) ? stored.trim() : stored }
+    return {
+      bytes,
+      height,
+      inserted,
+      text,
+      stored: stored && isJson(stored) ? stored.trim() : stored,
+    }
   }
 
   /** A value may look like a secret only once it is expanded. */

@@ -40,48 +40,56 @@ function headAt(text: string, at: number, names: NameStyle): RegExpExecArray | u
   return undefined
 }
 
+/** Passed along, because creating a generator function for each text costs more than reading it. */
+interface Scan {
+  readonly text: string
+  readonly names: NameStyle
+  /** See {@link matchBraces}. Computed on first use. */
+  closers: Int32Array | undefined
+}
+
 /** Yields the references, and the text between them without its escapes. */
 export function partsOf(text: string, names: NameStyle): Iterable<Part> {
-  let closers: Int32Array | undefined
+  return parts({ text, names, closers: undefined }, 0, text.length)
+}
 
-  function referenceAt(at: number): Reference | undefined {
-    const [head, name = '', operator = ''] = headAt(text, at, names) ?? []
-    if (head === undefined) return undefined
-    const from = at + head.length
-    let close = from - 1
-    let fault: SyntaxFault | undefined
-    if (operator !== '') {
-      closers ??= matchBraces(text)
-      close = closers[at + 1] || firstCloser(text, from)
-      // Generated passwords contain such text, but hardly with a colon.
-      if (close < 0 && !operator.startsWith(':')) return undefined
-      if (close < 0) fault = 'unclosed'
-      else if (!/[-?+]$/.test(operator)) fault = 'unsupported'
-    }
-    const written = close < 0 ? head : text.slice(at, close + 1)
-    return { written, head, name, operator, fault, argument: () => parts(from, close) }
+function referenceAt(scan: Scan, at: number): Reference | undefined {
+  const { text, names } = scan
+  const [head, name = '', operator = ''] = headAt(text, at, names) ?? []
+  if (head === undefined) return undefined
+  const from = at + head.length
+  let close = from - 1
+  let fault: SyntaxFault | undefined
+  if (operator !== '') {
+    scan.closers ??= matchBraces(text)
+    close = scan.closers[at + 1] || firstCloser(text, from)
+    // Generated passwords contain such text, but hardly with a colon.
+    if (close < 0 && !operator.startsWith(':')) return undefined
+    if (close < 0) fault = 'unclosed'
+    else if (!/[-?+]$/.test(operator)) fault = 'unsupported'
   }
+  const written = close < 0 ? head : text.slice(at, close + 1)
+  return { written, head, name, operator, fault, argument: () => parts(scan, from, close) }
+}
 
-  function* parts(from: number, to: number): Generator<Part> {
-    let done = from
-    for (let at = text.indexOf('${', from); at >= 0 && at < to; at = text.indexOf('${', at)) {
-      let first = at
-      while (first > done && text[first - 1] === '$') first--
-      // Each pair of dollars is one literal dollar. An odd one can start a reference.
-      const dollars = at + 1 - first
-      const reference = dollars % 2 === 1 ? referenceAt(at) : undefined
-      if (reference !== undefined || dollars > 1) {
-        const end = first + Math.floor(dollars / 2)
-        if (end > done) yield text.slice(done, end)
-        if (reference !== undefined) yield reference
-        done = at + (reference?.written.length ?? 1 - (dollars % 2))
-      }
-      at = Math.max(done, at + 2)
+function* parts(scan: Scan, from: number, to: number): Generator<Part> {
+  const { text } = scan
+  let done = from
+  for (let at = text.indexOf('${', from); at >= 0 && at < to; at = text.indexOf('${', at)) {
+    let first = at
+    while (first > done && text[first - 1] === '$') first--
+    // Each pair of dollars is one literal dollar. An odd one can start a reference.
+    const dollars = at + 1 - first
+    const reference = dollars % 2 === 1 ? referenceAt(scan, at) : undefined
+    if (reference !== undefined || dollars > 1) {
+      const end = first + Math.floor(dollars / 2)
+      if (end > done) yield text.slice(done, end)
+      if (reference !== undefined) yield reference
+      done = at + (reference?.written.length ?? 1 - (dollars % 2))
     }
-    if (done < to) yield text.slice(done, to)
+    at = Math.max(done, at + 2)
   }
-
-  return parts(0, text.length)
+  if (done < to) yield text.slice(done, to)
 }
 
 /** Returns the offset of the matching `}` for that of each `{`, and 0 if there is none. */

@@ -4,7 +4,7 @@ import { decodeUtf8 } from '../../base/encoding/byte-string.js'
 import { maskSecrets } from '../../domain/keys/secrets.js'
 import type { FlatOptions } from './flat-settings.js'
 import { type Layer, mergeFlat, textOf } from './layered-entries.js'
-import { keepsSpelling, settingId, variablesOf, yieldsName } from './variables.js'
+import { keepsSpelling, settingId, textsOfKey, yieldsName } from './variables.js'
 
 export interface TargetOptions extends FlatOptions {
   /** Inserts a mask in place of what looks like a secret. */
@@ -74,8 +74,7 @@ function idOf(name: string, { names }: FlatOptions): string {
 
 function sourcesOf(layers: readonly Layer[], options: TargetOptions): Map<string, Found> {
   const { names, masksSecrets } = options
-  const textsOf = (key: string, stored: string) =>
-    new Map(variablesOf([[key, stored]], options).variables.map(({ name, text }) => [name, text]))
+  const scope = layers.length
   const sources = new Map<string, Found>()
   const merged = mergeFlat(layers, options, (key) => settingId(key, names))
   for (const [layer, { prefix, entries }] of merged.entries()) {
@@ -84,20 +83,23 @@ function sourcesOf(layers: readonly Layer[], options: TargetOptions): Map<string
     const unmerged = new Map(layers[layer]?.entries)
     for (const [bytes, value] of entries) {
       const [key, stored] = [textOf(bytes), decodeUtf8(value)]
-      const site = { key: prefix + key, stored: stored ?? '', layer, scope: layers.length }
+      const written = stored ?? ''
+      const keyId = settingId(key, names)
       // Any prefix may have contributed to a merged value.
       const origins = unmerged.get(bytes) === value ? [{ prefix }] : layers
       const mask = (text: string, origin: Pick<Layer, 'prefix'>): string =>
         maskSecrets(origin.prefix + key, text) ?? text
-      const texts = textsOf(key, site.stored)
-      const shown = masksSecrets ? textsOf(key, origins.reduce(mask, site.stored)) : texts
+      const texts = textsOfKey(key, written, options)
+      const shown = masksSecrets ? textsOfKey(key, origins.reduce(mask, written), options) : texts
       for (const [name, text] of texts) {
         const id = yieldsName(key, names, keys) ? key : idOf(name, options)
-        const isWhole = idOf(name, options) === settingId(key, names)
+        const isWhole = idOf(name, options) === keyId
         const isMasked = shown.get(name) !== text
         // A JSON string can spell a lone surrogate.
         const isBinary = stored === undefined || /\p{Surrogate}/u.test(text)
-        const source = isBinary ? 'binary' : { ...site, name, text, isWhole, isMasked }
+        const source = isBinary
+          ? 'binary'
+          : { key: prefix + key, stored: written, layer, scope, name, text, isWhole, isMasked }
         sources.set(id, own.has(id) ? 'ambiguous' : source)
         own.add(id)
       }

@@ -1,5 +1,11 @@
 import { excerpt } from '../../base/encoding/quoting.js'
-import { depthProblem, type FlatOptions, flatSettings, type NameStyle } from './flat-settings.js'
+import {
+  depthProblem,
+  type FlatOptions,
+  flatSettings,
+  type NameStyle,
+  splitsValues,
+} from './flat-settings.js'
 import type { KeyProblem } from './key-problems.js'
 
 interface Naming {
@@ -49,8 +55,9 @@ export function keepsSpelling(key: string, names: NameStyle): boolean {
 
 /** Whether a key has only its own spelling, because another one is named like it in upper case. */
 export function yieldsName(key: string, names: NameStyle, keys: ReadonlySet<string>): boolean {
+  if (!keepsSpelling(key, names)) return false
   const upper = key.toUpperCase()
-  return upper !== key && upper === upperCase(key) && keepsSpelling(key, names) && keys.has(upper)
+  return upper !== key && upper === upperCase(key) && keys.has(upper)
 }
 
 /** Returns a text that is equal for two keys or names if the program takes them for one setting. */
@@ -111,6 +118,19 @@ export function variablesOf(
     else if (name !== undefined) variables.push({ key, name, text: setting[1] })
   }
   return { variables, problems }
+}
+
+/** Returns the texts of one key's variables by name, as {@link variablesOf} would. */
+export function textsOfKey(key: string, stored: string, options: FlatOptions): Map<string, string> {
+  const texts = new Map<string, string>()
+  const { valid, rename } = namings[options.names ?? 'default']
+  if (splitsValues(options.names)) {
+    for (const { name, text } of variablesOf([[key, stored]], options).variables)
+      texts.set(name, text)
+  } else if (valid.test(key)) {
+    for (const [, text] of flatSettings(stored, options)) texts.set(rename(key), text)
+  }
+  return texts
 }
 
 function nameProblem(key: string, { valid, extra = '' }: Naming): string | undefined {
