@@ -4,13 +4,15 @@ import type { ErrorCode } from '../base/errors/error-catalogue.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { type Clock, pause } from '../base/time/clock.js'
 import { schemaCheckMs } from '../domain/rules/rule-limits.js'
-import type { SchemaCheck, SchemaVerdict } from '../domain/rules/schema-checker.js'
+import type { SchemaCheck, SchemaRecheck, SchemaVerdict } from '../domain/rules/schema-checker.js'
 import { checkFailure } from './check-failure.js'
 
-/** For each `SchemaCheck` that it is sent, a worker sends `started` and then the outcome. */
+export type WorkerRequest = SchemaCheck | SchemaRecheck
+
+/** For each request that it is sent, a worker sends `started` and then the outcome. */
 export type WorkerMessage =
   | { readonly kind: 'started'; readonly cpu: NodeJS.CpuUsage }
-  | { readonly kind: 'verdict'; readonly verdict: SchemaVerdict }
+  | { readonly kind: 'verdict'; readonly verdict: SchemaVerdict | undefined }
   | { readonly kind: 'error'; readonly code: ErrorCode; readonly message: string }
 
 /** `schemaCheckMs` is CPU time, so that a busy machine does not reject valid writes. This is not. */
@@ -50,8 +52,8 @@ export class CheckThread {
   }
 
   /** Stops the thread if the check exceeds its time, which does not include loading the script. */
-  async check(request: SchemaCheck): Promise<SchemaVerdict> {
-    const { promise, resolve, reject } = Promise.withResolvers<SchemaVerdict>()
+  async check(request: WorkerRequest): Promise<SchemaVerdict | undefined> {
+    const { promise, resolve, reject } = Promise.withResolvers<SchemaVerdict | undefined>()
     const settled = new CancelSource()
     this.#onFailure = (problem) => reject(checkFailure(request, problem))
     this.#onMessage = (message) => {

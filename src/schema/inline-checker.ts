@@ -1,20 +1,31 @@
 import type { ValidateFunction } from 'ajv'
+import type { CancelSignal } from '../base/async/cancel-signal.js'
 import { abridge, escapeControls } from '../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../base/errors/errors.js'
-import type { SchemaCheck, SchemaChecker } from '../domain/rules/schema-checker.js'
+import type {
+  SchemaCheck,
+  SchemaChecker,
+  SchemaRecheck,
+  SchemaVerdict,
+} from '../domain/rules/schema-checker.js'
 import { compileBundle } from './bundle.js'
 import { checkFailure } from './check-failure.js'
+import { KeptSettings } from './kept-settings.js'
 import { findViolations } from './schema-check.js'
+import type { SettingsTree } from './settings-tree.js'
 
 const maxCompiled = 32
+
+type Request = SchemaCheck | SchemaRecheck
 
 /** Checks on the calling thread, with no time limit, timer or I/O. For workers and simulations. */
 export function inlineChecker(): SchemaChecker {
   /** By digest, least recently used first. */
   const compiled = new Map<string, ValidateFunction>()
+  const kept = new KeptSettings()
   let isClosed = false
 
-  async function validatorOf({ schema, schemaDigest }: SchemaCheck): Promise<ValidateFunction> {
+  async function validatorOf({ schema, schemaDigest }: Request): Promise<ValidateFunction> {
     const validate = compiled.get(schemaDigest) ?? (await compileBundle(schema).catch(rejectRule))
     compiled.delete(schemaDigest)
     compiled.set(schemaDigest, validate)
@@ -23,24 +34,40 @@ export function inlineChecker(): SchemaChecker {
     return validate
   }
 
+  async function run<Verdict>(
+    request: Request,
+    signal: CancelSignal | undefined,
+    judge: (validate: ValidateFunction) => Verdict,
+  ): Promise<Verdict> {
+    const validate = await validatorOf(request)
+    if (isClosed) throw new MetastoreError('server-stopped')
+    if (signal?.aborted) throw signal.reason
+    try {
+      return judge(validate)
+    } catch (error) {
+      throw checkFailure(request, printable(messageOf(error)))
+    }
+  }
+
   return {
-    async check(request, signal) {
-      const validate = await validatorOf(request)
-      if (isClosed) throw new MetastoreError('server-stopped')
-      if (signal?.aborted) throw signal.reason
-      try {
-        const { violations, count } = findViolations(validate, request.prefix, request.settings)
-        // Ajv's messages repeat patterns and other text of the schema.
-        const listed = violations.map((each) => ({ ...each, message: printable(each.message) }))
-        return { violations: listed, count }
-      } catch (error) {
-        throw checkFailure(request, printable(messageOf(error)))
-      }
-    },
+    check: (request, signal) =>
+      run(request, signal, (validate) => verdictOf(validate, kept.read(request))),
+    recheck: (request, signal) =>
+      run(request, signal, (validate) => {
+        const tree = kept.edit(request)
+        return tree && verdictOf(validate, tree)
+      }),
     async close() {
       isClosed = true
     },
   }
+}
+
+function verdictOf(validate: ValidateFunction, tree: SettingsTree): SchemaVerdict {
+  const { violations, count } = findViolations(validate, tree)
+  // Ajv's messages repeat patterns and other text of the schema.
+  const listed = violations.map((each) => ({ ...each, message: printable(each.message) }))
+  return { violations: listed, count }
 }
 
 function rejectRule(error: unknown): never {

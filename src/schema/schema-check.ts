@@ -1,24 +1,11 @@
 // Validates the tree under a prefix, as `client.config` would read it. Messages name keys and rules
 // but no values, which may be secrets.
 
-import { isUtf8 } from 'node:buffer'
 import type { ErrorObject, ValidateFunction } from 'ajv'
-import { fromByteString } from '../base/encoding/bytes.js'
 import { excerpt, quote } from '../base/encoding/quoting.js'
-import type { SchemaVerdict, StoredSetting, Violation } from '../domain/rules/schema-checker.js'
-import { type ByteString, fromText, isTransferred } from '../transfer/index.js'
-import {
-  describeProblems,
-  isFolderMarker,
-  nestKeys,
-  parseSetting,
-  toObject,
-} from '../transfer/keys/index.js'
-
-export interface CheckedEntry extends StoredSetting {
-  /** Undefined for a key that is only in the store. */
-  readonly line?: number | undefined
-}
+import type { SchemaVerdict, Violation } from '../domain/rules/schema-checker.js'
+import { type ByteString, fromText } from '../transfer/index.js'
+import { type CheckedEntry, readTree, type SettingsTree, textOf } from './settings-tree.js'
 
 const maxListed = 20
 
@@ -27,7 +14,7 @@ export function schemaProblems(
   prefix: ByteString,
   entries: readonly CheckedEntry[],
 ): string[] {
-  return problemLines(findViolations(validate, prefix, entries), entries)
+  return problemLines(findViolations(validate, readTree(prefix, entries)), entries)
 }
 
 /** Returns one line per violation, which starts with the key's place in the file or the store. */
@@ -42,34 +29,10 @@ export function problemLines(
   return count > lines.length ? [...lines, `and ${count - lines.length} more`] : lines
 }
 
-/** Of two entries with the same key, the later one counts. */
-export function findViolations(
-  validate: ValidateFunction,
-  importPrefix: ByteString,
-  entries: readonly CheckedEntry[],
-): SchemaVerdict {
-  // An export of `app` holds the folder `app/`.
-  const isFolder =
-    /[^/]$/.test(importPrefix) && entries.every(({ key }) => key.startsWith(`${importPrefix}/`))
-  const prefix = isFolder ? `${importPrefix}/` : importPrefix
-  const leaves = new Map<string, CheckedEntry>()
-  for (const entry of new Map(entries.map((each) => [each.key, each])).values()) {
-    const { key, value } = entry
-    if (isFolderMarker(key, value) || !isTransferred(key, prefix)) continue
-    if (!isUtf8(fromByteString(key))) {
-      return only({ key, foundAt: key, message: `${quote(key)} is not valid UTF-8` })
-    }
-    leaves.set(textOf(key.slice(prefix.length)), entry)
-  }
-  const { tree, problems } = nestKeys(
-    [...leaves].map(([key, { value }]) => [key, settingOf(fromByteString(value))] as const),
-  )
-  if (problems.length > 0) {
-    const [first = '', ...others] = problems.flatMap(({ keys }) => keys)
-    const key = others.length === 0 ? leaves.get(first)?.key : undefined
-    return only({ key, message: describeProblems(problems, textOf(prefix)) })
-  }
-  if (validate(toObject(tree))) return { violations: [], count: 0 }
+export function findViolations(validate: ValidateFunction, tree: SettingsTree): SchemaVerdict {
+  if ('violation' in tree) return { violations: [tree.violation], count: 1 }
+  const { prefix, leaves, object } = tree
+  if (validate(object)) return { violations: [], count: 0 }
   // These only say that the errors before them occurred.
   const errors = (validate.errors ?? []).filter(
     ({ keyword }) => keyword !== 'if' && keyword !== 'propertyNames',
@@ -77,10 +40,6 @@ export function findViolations(
   const listed = errors.slice(0, maxListed).map((error) => describe(error, textOf(prefix), leaves))
   const violations = [...new Map(listed.map((each) => [each.message, each])).values()]
   return { violations, count: violations.length + errors.length - listed.length }
-}
-
-function only(violation: Violation): SchemaVerdict {
-  return { violations: [violation], count: 1 }
 }
 
 function describe(
@@ -131,12 +90,4 @@ function describe(
 
 function placeOf({ line }: CheckedEntry): string {
   return line === undefined ? 'stored key ' : `line ${line}: `
-}
-
-function textOf(bytes: ByteString): string {
-  return fromByteString(bytes).toString()
-}
-
-function settingOf(bytes: Buffer): unknown {
-  return isUtf8(bytes) ? parseSetting(bytes.toString()) : bytes
 }

@@ -2,14 +2,19 @@ import { abortable, type CancelSignal } from '../base/async/cancel-signal.js'
 import { packagePath } from '../base/disk/package-files.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { type Clock, systemClock, type Timer } from '../base/time/clock.js'
-import type { SchemaCheck, SchemaChecker, SchemaVerdict } from '../domain/rules/schema-checker.js'
-import { CheckThread } from './check-thread.js'
+import type {
+  SchemaCheck,
+  SchemaChecker,
+  SchemaRecheck,
+  SchemaVerdict,
+} from '../domain/rules/schema-checker.js'
+import { CheckThread, type WorkerRequest } from './check-thread.js'
 
 const maxThreads = 2
 const idleMs = 60_000
 
-interface Job extends PromiseWithResolvers<SchemaVerdict> {
-  readonly request: SchemaCheck
+interface Job extends PromiseWithResolvers<SchemaVerdict | undefined> {
+  readonly request: WorkerRequest
 }
 
 /**
@@ -38,10 +43,18 @@ class WorkerChecker implements SchemaChecker {
     this.#clock = clock
   }
 
-  async check(request: SchemaCheck, signal?: CancelSignal): Promise<SchemaVerdict> {
+  check(request: SchemaCheck, signal?: CancelSignal): Promise<SchemaVerdict> {
+    return this.#submit(request, signal) as Promise<SchemaVerdict>
+  }
+
+  recheck(request: SchemaRecheck, signal?: CancelSignal): Promise<SchemaVerdict | undefined> {
+    return this.#submit(request, signal)
+  }
+
+  async #submit(request: WorkerRequest, signal?: CancelSignal): Promise<SchemaVerdict | undefined> {
     if (this.#isClosed) throw new MetastoreError('server-stopped')
     if (signal?.aborted) throw signal.reason
-    const job = { request, ...Promise.withResolvers<SchemaVerdict>() }
+    const job = { request, ...Promise.withResolvers<SchemaVerdict | undefined>() }
     this.#waiting.add(job)
     this.#dispatch()
     try {

@@ -33,6 +33,16 @@ test('passes on verdicts and errors, and stops an idle thread after 60 s', async
   expect(await check(quick('p/'))).toBe(1)
 })
 
+test('a thread keeps the settings for a recheck until it stops', async () => {
+  const { clock, checker } = start()
+  const recheck = (baseId: number) =>
+    checker.recheck({ ...quick('p/'), baseId, id: baseId + 1, edits: new Map([['p/a', '1']]) })
+  expect(await checker.check({ ...quick('p/'), id: 1 })).toMatchObject({ count: 1 })
+  expect(await recheck(1)).toMatchObject({ count: 0 })
+  await clock.advance(60_000)
+  expect(await recheck(2)).toBeUndefined()
+})
+
 test('a slow pattern fails after 6 s at most, and holds one thread even if its callers leave', async () => {
   const { clock, check, untilTimers } = start()
   const [first, waiting] = [new CancelSource(), new CancelSource()]

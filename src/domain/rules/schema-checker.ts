@@ -13,13 +13,26 @@ export interface StoredSetting {
   readonly value: ByteString
 }
 
-export interface SchemaCheck {
+interface SchemaTarget {
   readonly prefix: ByteString
   readonly schema: SchemaBundle
   /** Identifies the schema's content, so that it is compiled only once. */
   readonly schemaDigest: string
+}
+
+export interface SchemaCheck extends SchemaTarget {
   /** In any order, each key once. */
   readonly settings: readonly StoredSetting[]
+  /** Lets the checker keep the settings for a {@link SchemaRecheck}. Never reused. */
+  readonly id?: number
+}
+
+/** A check of the settings of an earlier one, with edits. */
+export interface SchemaRecheck extends SchemaTarget {
+  readonly baseId: number
+  readonly id: number
+  /** Undefined removes a setting. */
+  readonly edits: ReadonlyMap<ByteString, ByteString | undefined>
 }
 
 export interface Violation {
@@ -47,6 +60,11 @@ export interface SchemaChecker {
    * the check exceeds its time or memory, `server-stopped`, and the reason of `signal`
    */
   check(request: SchemaCheck, signal?: CancelSignal): Promise<SchemaVerdict>
+  /**
+   * Like {@link check}. Returns undefined if the checker no longer has the earlier settings, or if
+   * the edited ones may exceed `ruleLimits`.
+   */
+  recheck(request: SchemaRecheck, signal?: CancelSignal): Promise<SchemaVerdict | undefined>
   /** Rejects pending checks. Idempotent. */
   close(): Promise<void>
 }

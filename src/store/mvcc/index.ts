@@ -57,6 +57,7 @@ export type { Attempt, RuleTable } from './rules/rule-table.js'
 export {
   digestOfSchema,
   digestOfSettings,
+  readSettingChanges,
   readSettings,
   requireCheckable,
 } from './rules/settings.js'

@@ -6,7 +6,7 @@ import { type ByteString, prefixEnd, toByteString } from '../../base/encoding/by
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
-import type { SchemaCheck, SchemaChecker } from '../../domain/rules/schema-checker.js'
+import type { SchemaChecker, SchemaVerdict } from '../../domain/rules/schema-checker.js'
 import {
   type ChangeRule,
   type ChangeRuleRequest,
@@ -23,13 +23,15 @@ import {
   readSettings,
   schemaBytesOf,
   singleKey,
+  type WritePlan,
 } from '../mvcc/index.js'
 import { rulesVersion } from '../mvcc/release.js'
 import { checkScan } from '../proposal-rules/scan-limit.js'
 import type { ReplicatedState } from '../replicated-state.js'
-import { type Effect, effectOf, planChecks } from './edited-settings.js'
+import { type Effect, effectOf } from './edited-settings.js'
 import { Lanes, type LaneWrite } from './lanes.js'
 import { noValidator, violationError } from './rule-errors.js'
+import { SettingsChecks } from './settings-checks.js'
 import { Turns } from './turns.js'
 import { type QueuedWrite, WaitingRoom } from './waiting-room.js'
 import { WriteRates } from './write-rate.js'
@@ -41,6 +43,12 @@ interface WriteOptions extends Claimant {
   readonly caller: Caller
   /** An earlier attempt of the request has taken its tokens. */
   readonly isPaced?: boolean
+}
+
+interface Judgement {
+  readonly prefix: ByteString
+  readonly verdict: SchemaVerdict
+  readonly isStored: boolean
 }
 
 export interface RuleGateParts {
@@ -72,6 +80,7 @@ export class RuleGate {
   readonly #rates: WriteRates
   readonly #lanes: Lanes
   readonly #turns: Turns
+  readonly #checks = new SettingsChecks()
   readonly #paced = new WeakSet<Command>()
   #isClosed = false
 
@@ -135,7 +144,9 @@ export class RuleGate {
         (share) => state.keyValues.compare(readSettings, prefix, share),
         options,
       )
-      await this.#check({ prefix, schema, schemaDigest, settings }, options, true)
+      const check = { prefix, schema, schemaDigest, settings }
+      const verdict = await this.#checkerOf(prefix).check(check, options.signal)
+      this.#requireValid({ prefix, verdict, isStored: true }, options)
       return submit({ request, settingsDigest: digestOfSettings(settings) })
     })
     return abortable(submitted, options.signal, writeCanceledError)
@@ -208,24 +219,37 @@ export class RuleGate {
   }
 
   #approve<Response>(write: GatedWrite<Response>): Promise<Response> {
-    const { state, reads, memberId } = this.#parts
+    const { memberId } = this.#parts
     const { command, options, sizeBytes } = write
     const prefixes = this.#schemasOf(command).map(({ prefix }) => prefix)
     const keys = writtenKeys(command)
     return this.#inLanes(prefixes, { ...options, sizeBytes, keys }, async () => {
-      const { plan, checks } = await reads.scan((share) => {
-        // Permissions and rules may have changed during the wait.
-        this.#admit(command)
-        const rules = this.#schemasOf(command)
-        return state.keyValues.compare(planChecks, { command, rules }, share)
-      }, options)
-      for (const check of checks) await this.#check(check, options, false)
+      const plan = await this.#validate(write, false)
       const approval = { revision: plan.revision, digest: plan.digest, memberId }
       const header = CommandHeader.create({ ...command.header, approval })
       const approved = Command.create({ ...command, header })
       makeRequire(approved, rulesVersion)
       return write.submit(approved)
     })
+  }
+
+  /** Returns the plan of a write that leaves valid settings. */
+  async #validate(write: GatedWrite<unknown>, readsAll: boolean): Promise<WritePlan> {
+    const { state, reads } = this.#parts
+    const { command, options } = write
+    const { plan, checks } = await reads.scan((share) => {
+      // Permissions and rules may have changed during the wait.
+      this.#admit(command)
+      const request = { command, rules: this.#schemasOf(command) }
+      return state.keyValues.compare((...read) => this.#checks.plan(read, readsAll), request, share)
+    }, options)
+    for (const check of checks) {
+      const { prefix } = check.rule
+      const verdict = await this.#checks.run(this.#checkerOf(prefix), check, options.signal)
+      if (verdict === undefined) return this.#validate(write, true)
+      this.#requireValid({ prefix, verdict, isStored: false }, options)
+    }
+    return plan
   }
 
   /** Repeats `attempt` on the current state while it loses races. Other failures may have had an effect. */
@@ -258,12 +282,15 @@ export class RuleGate {
     }
   }
 
-  async #check(check: SchemaCheck, options: WriteOptions, isStored: boolean): Promise<void> {
-    const { checker, state } = this.#parts
-    const { prefix } = check
+  #checkerOf(prefix: ByteString): SchemaChecker {
+    const { checker } = this.#parts
     if (checker === undefined) throw noValidator(prefix)
-    const verdict = await checker.check(check, options.signal)
+    return checker
+  }
+
+  #requireValid({ prefix, verdict, isStored }: Judgement, options: WriteOptions): void {
     if (verdict.count === 0) return
+    const { state } = this.#parts
     const mayRead = (key: ByteString | undefined) =>
       state.keyValues.auth.mayRead(
         options.caller,

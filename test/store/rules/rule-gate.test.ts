@@ -42,6 +42,46 @@ describe('a schema', () => {
     expect(await wait(keysOf(store))).toEqual(['shop/discount=50'])
   })
 
+  test('reads the whole prefix once, and then only what has changed since', async () => {
+    await using started = await startWithRules(3)
+    const { cluster, leader, wait, checkerOf } = started
+    const checker = checkerOf(leader)
+    const success = Array.from({ length: 100 }, (_, index) => putOp(`shop/k${index}`, '0'))
+    await wait(leader.txn({ success }))
+    await wait(setSchema(leader, 'shop/', notBoth))
+    await wait(put(leader, 'shop/k0', '1'))
+    checker.received = 0
+    await wait(put(leader, 'shop/k1', '1'))
+    await wait(put(await cluster.follower(), 'shop/a', '1'))
+    expect(await rejection(wait(put(leader, 'shop/b', '1')))).toBe('schema-violation')
+    // The rejected edit is taken back.
+    await wait(put(leader, 'shop/k1', '2'))
+    expect(checker.received).toBe(2 + 3 + 2)
+  })
+
+  test.each(['a compaction', 'a new checker', 'a lease'])(
+    'sees changes across %s',
+    async (event) => {
+      await using started = await startWithRules(3)
+      const { cluster, leader, wait, checkerOf } = started
+      const follower = await cluster.follower()
+      await wait(setSchema(leader, 'shop/', notBoth))
+      await wait(put(leader, 'shop/a', '1'))
+      await wait(put(leader, 'shop/c', '1'))
+      const key = bytes('shop/a')
+      const { id: lease } = await wait(leader.leaseGrant({ ttl: 60 }))
+      await wait<unknown>(
+        event === 'a lease' ? follower.put({ key, lease }) : follower.deleteRange({ key }),
+      )
+      const { header } = await wait(put(follower, 'other', ''))
+      if (event === 'a compaction')
+        await wait(leader.compact({ revision: header.revision, physical: true }))
+      if (event === 'a new checker') checkerOf(leader).forget()
+      await wait(put(leader, 'shop/b', '1'))
+      expect(await rejection(wait(put(leader, 'shop/a', '1')))).toBe('schema-violation')
+    },
+  )
+
   test('applies together with that of an outer prefix', async () => {
     await using started = await startWithRules(1)
     const { leader: store, wait } = started

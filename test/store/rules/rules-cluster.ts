@@ -1,6 +1,10 @@
 import { anonymous } from '../../../src/base/caller.js'
 import { prefixEnd } from '../../../src/base/encoding/bytes.js'
-import type { SchemaCheck, SchemaChecker } from '../../../src/domain/rules/schema-checker.js'
+import type {
+  SchemaCheck,
+  SchemaChecker,
+  SchemaRecheck,
+} from '../../../src/domain/rules/schema-checker.js'
 import { inlineChecker } from '../../../src/schema/index.js'
 import { BcryptPasswords } from '../../../src/store/index.js'
 import { PermissionType, PrefixQuota, type PrefixSchema } from '../../../src/wire/index.js'
@@ -22,15 +26,30 @@ export const put = (store: Store, key: string, value: string, options = {}) =>
 
 /** The real validator, with a hook that runs before each check. */
 export class HookedChecker implements SchemaChecker {
-  readonly #checker = inlineChecker()
+  #checker = inlineChecker()
   checks = 0
+  /** The settings and edits that it was sent. */
+  received = 0
   isClosed = false
   before: (() => unknown) | undefined
 
   async check(request: SchemaCheck): ReturnType<SchemaChecker['check']> {
     this.checks++
+    this.received += request.settings.length
     await this.before?.()
     return this.#checker.check(request)
+  }
+
+  async recheck(request: SchemaRecheck): ReturnType<SchemaChecker['recheck']> {
+    this.checks++
+    this.received += request.edits.size
+    await this.before?.()
+    return this.#checker.recheck(request)
+  }
+
+  /** Loses the kept settings, as an idle worker does. */
+  forget(): void {
+    this.#checker = inlineChecker()
   }
 
   async close(): Promise<void> {

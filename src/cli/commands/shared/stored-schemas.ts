@@ -7,7 +7,7 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import { getSchema, listRules, type RemoteStore } from '../../../client/index.js'
 import { readPrefix } from '../../../client/stored-entries.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
-import type { CheckedEntry } from '../../../schema/schema-check.js'
+import type { CheckedEntry } from '../../../schema/settings-tree.js'
 import type { ByteString, Change, ImportFile } from '../../../transfer/index.js'
 
 interface PlannedWrite {

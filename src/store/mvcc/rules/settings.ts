@@ -1,10 +1,22 @@
-import { type ByteString, prefixRange, toByteString } from '../../../base/encoding/bytes.js'
+import {
+  type ByteString,
+  fromByteString,
+  prefixRange,
+  toByteString,
+} from '../../../base/encoding/bytes.js'
 import { FieldHash } from '../../../base/encoding/field-hash.js'
 import { ruleLimits } from '../../../domain/rules/rule-limits.js'
 import type { StoredSetting } from '../../../domain/rules/schema-checker.js'
-import type { PrefixSchema } from '../../../wire/index.js'
-import { isOfClient } from '../reads/differences.js'
-import { bytesPerTurn, type KeyReader, otherWork, readKeys, spanOf } from '../reads/key-reader.js'
+import type { KeyValue, PrefixSchema } from '../../../wire/index.js'
+import { Comparison, isOfClient } from '../reads/differences.js'
+import {
+  bytesPerTurn,
+  type KeyReader,
+  otherWork,
+  readKey,
+  readKeys,
+  spanOf,
+} from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
 import { Scratch } from '../reads/scratch.js'
 import { Rejection } from '../rejection.js'
@@ -41,6 +53,50 @@ export function* readSettings(
     unread = rest
     yield* otherWork(reader)
   }
+}
+
+/** Beyond this, reading all settings costs little more. */
+const maxChanges = 1000
+
+interface ChangesSince {
+  readonly prefix: ByteString
+  readonly revision: number
+  /** These are read even if they have not changed. */
+  readonly keys: readonly ByteString[]
+}
+
+/**
+ * Reads the keys under a prefix that differ between an earlier revision and `readable.revision`. A
+ * key that is no setting has no value. Returns undefined if that revision is compacted, or if the
+ * changes are large.
+ */
+export function* readSettingChanges(
+  reader: KeyReader,
+  { revision: now, compactedRevision }: Readable,
+  { prefix, revision, keys }: ChangesSince,
+): Steps<Map<ByteString, ByteString | undefined> | undefined> {
+  if (revision < compactedRevision || revision > now) return undefined
+  const changes = new Map<ByteString, ByteString | undefined>()
+  let bytes = 0
+  const isLarge = (): boolean => changes.size > maxChanges || bytes > bytesPerTurn
+  const add = (key: ByteString, stored: KeyValue | undefined): void => {
+    changes.set(key, stored && !isOfClient(stored) ? toByteString(stored.value) : undefined)
+    bytes += key.length + (stored?.value.length ?? 0)
+  }
+  for (const key of keys) {
+    add(key, readKey(reader, fromByteString(key), now))
+    if (isLarge()) return undefined
+  }
+  const comparison = new Comparison(reader, prefixRange(prefix))
+  yield* comparison.walk((record) => {
+    const { before, after } = comparison.difference(record, revision, now) ?? {}
+    const changed = after ?? before
+    if (changed !== undefined) add(toByteString(changed.key), after)
+    return !isLarge()
+  })
+  if (isLarge()) return undefined
+  reader.share?.take(bytes)
+  return changes
 }
 
 /**

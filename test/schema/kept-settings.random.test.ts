@@ -1,0 +1,68 @@
+import * as fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { inlineChecker } from '../../src/schema/index.js'
+import { KeptSettings } from '../../src/schema/kept-settings.js'
+import { readTree } from '../../src/schema/settings-tree.js'
+import { cases } from '../support/effort.js'
+import { checkOf } from './checks.js'
+
+const names = ['a', 'a/b', 'c', 'd/e', 'd/f', 'd/', '__proto__/x', '\xc3\xa9', '\xff']
+const values = ['', '1', 'text', '{"b":1}', '\xc3\xa9', '\xff']
+const edit = fc.tuple(
+  fc.constantFrom(...names.map((name) => `p/${name}`)),
+  fc.constantFrom(undefined, ...values),
+)
+const recheckOf = (
+  baseId: number,
+  edits: Iterable<[string, string | undefined]>,
+  prefix = 'p/',
+) => ({
+  ...checkOf({}, {}, prefix),
+  baseId,
+  id: baseId + 1,
+  edits: new Map(edits),
+})
+
+test('edited settings equal those that are read whole', () => {
+  const property = fc.property(
+    fc.array(fc.array(edit, { maxLength: 2 }), { size: 'large' }),
+    (writes) => {
+      const kept = new KeptSettings()
+      const stored = new Map<string, string>()
+      kept.read({ ...checkOf({}), id: 0 })
+      for (const [baseId, edits] of writes.entries()) {
+        for (const [key, value] of new Map(edits)) {
+          if (value === undefined) stored.delete(key)
+          else stored.set(key, value)
+        }
+        const settings = Array.from(stored, ([key, value]) => ({ key, value }))
+        expect(kept.edit(recheckOf(baseId, edits))).toEqual(readTree('p/', settings))
+      }
+    },
+  )
+  fc.assert(property, { numRuns: cases(100) })
+})
+
+test('overwriting a key builds no new tree', () => {
+  const kept = new KeptSettings()
+  const tree = kept.read({ ...checkOf({}, { 'a/b': '1', c: '2' }), id: 0 })
+  expect(kept.edit(recheckOf(0, [['p/a/b', '3']]))).toBe(tree)
+  expect(tree).toMatchObject({ object: { a: { b: 3 }, c: 2 } })
+})
+
+test('there is no verdict for an outdated or evicted base, or for a result that may be too large', async () => {
+  const checker = inlineChecker()
+  const large = 'v'.repeat(4 * 1024 * 1024)
+  await checker.check({ ...checkOf({}), id: 0 })
+  expect(await checker.recheck(recheckOf(0, []))).toEqual({ violations: [], count: 0 })
+  expect(await checker.recheck(recheckOf(0, []))).toBeUndefined()
+
+  await checker.check({ ...checkOf({}, { a: large }), id: 2 })
+  await checker.check({ ...checkOf({}, { a: large }, 'q/'), id: 3 })
+  expect(await checker.recheck(recheckOf(2, []))).toBeUndefined()
+  expect(await checker.recheck(recheckOf(3, [['q/b', large]], 'q/'))).toBeUndefined()
+
+  await checker.check({ ...checkOf({}), id: 5 })
+  const many = Array.from({ length: 20_001 }, (_, index): [string, string] => [`p/${index}`, ''])
+  expect(await checker.recheck(recheckOf(5, many))).toBeUndefined()
+})
