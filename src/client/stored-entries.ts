@@ -81,9 +81,10 @@ export async function readAtomicLimits(store: ImportStore): Promise<TransactionL
   }
 }
 
-export function entryOf({ key, value, createRevision, modRevision, lease }: KeyValue): StoredEntry {
+export function entryOf(keyValue: KeyValue): StoredEntry {
+  const { byteKey, value, createRevision, modRevision, lease } = keyValue
   return {
-    key: toByteString(key),
+    key: byteKey,
     value: toByteString(value),
     createRevision,
     modRevision,

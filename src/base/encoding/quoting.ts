@@ -14,8 +14,12 @@ const ellipsis = '...'
 /** C0 and C1 controls except tab, DEL, line separators, and bidirectional overrides and isolates. */
 const controls = /(?!\t)[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu
 
+/** Anything but printable ASCII. Text without it has one byte per character, and no controls. */
+const unusual = /[^ -~]/
+
 /** Replaces the characters that a terminal would interpret, newline included, with JSON escapes. */
 export function escapeControls(text: string): string {
+  if (!unusual.test(text)) return text
   return text.replace(controls, (character) => {
     if (character === '\n') return '\\n'
     if (character === '\r') return '\\r'
@@ -30,9 +34,11 @@ export function excerpt(text: string): string {
 
 /** Like {@link excerpt}, as a JSON string in double quotes. */
 export function quote(text: string): string {
-  const escapeCharacter = (character: string) =>
-    escapeControls(JSON.stringify(character).slice(1, -1))
-  return `"${escapedPrefix(text, escapeCharacter)}"`
+  return `"${escapedPrefix(text, escapeAsJson)}"`
+}
+
+function escapeAsJson(text: string): string {
+  return escapeControls(JSON.stringify(text).slice(1, -1))
 }
 
 /**
@@ -71,20 +77,27 @@ function fitting(characters: readonly string[], maxBytes: number): string[] {
   })
 }
 
-function escapedPrefix(text: string, escapeCharacter: (character: string) => string): string {
-  let prefix = ''
-  let bytes = 0
-  for (const character of text) {
-    const escaped = escapeCharacter(character)
-    bytes += utf8Length(escaped)
-    if (bytes > maxQuotedBytes) return `${prefix}${ellipsis}`
-    prefix += escaped
+/** @param escapeText Escapes each character on its own, and never shortens one. */
+function escapedPrefix(text: string, escapeText: (text: string) => string): string {
+  // One more unit shows that the text is too long. If it is half of a pair, it never fits.
+  const start = text.slice(0, maxQuotedBytes + 1)
+  const escaped = escapeText(start)
+  if (utf8Length(escaped) <= maxQuotedBytes) return escaped
+  // Bisects for the longest start that fits, so that no escape sequence is cut.
+  const characters = [...start]
+  let [fits, exceeds, prefix] = [0, characters.length, '']
+  while (exceeds - fits > 1) {
+    const middle = (fits + exceeds) >>> 1
+    const longer = prefix + escapeText(characters.slice(fits, middle).join(''))
+    if (utf8Length(longer) > maxQuotedBytes) exceeds = middle
+    else [fits, prefix] = [middle, longer]
   }
-  return prefix
+  return `${prefix}${ellipsis}`
 }
 
 /** The web UI shares this module, so it cannot use Buffer. */
 function utf8Length(text: string): number {
+  if (!unusual.test(text)) return text.length
   let bytes = 0
   for (const character of text) {
     const code = character.codePointAt(0) ?? 0

@@ -2,7 +2,7 @@ import { escapeControls, quote } from '../../base/encoding/quoting.js'
 import { isNamedLikeOffsets, isRecordKey } from '../../domain/keys/client-keys.js'
 import { type ByteString, type Change, toText } from '../../transfer/index.js'
 import type { CommandProcess } from '../serve/serve.js'
-import { counted, drained, printLine } from './printing.js'
+import { counted, drained, printLine, printLines } from './printing.js'
 import type { SecretScreen } from './secret-screen.js'
 
 const colors: Record<string, number> = { '+': 32, '~': 33, '-': 31 }
@@ -10,16 +10,16 @@ const colors: Record<string, number> = { '+': 32, '~': 33, '-': 31 }
 const contextLength = 40
 
 /** Prints one line per change, in colour on a terminal. */
-export async function printDiff(
-  changes: Iterable<Change>,
+export function printDiff(
+  changes: readonly Change[],
   { stdout, env }: Pick<CommandProcess, 'stdout' | 'env'>,
 ): Promise<void> {
   const isColored = stdout.isTTY && !env.NO_COLOR && env.TERM !== 'dumb'
-  for (const change of changes) {
+  const lines = changes.values().map((change) => {
     const line = describeChange(change)
-    const text = isColored ? `\x1b[${colors[line.charAt(0)]}m${line}\x1b[0m\n` : `${line}\n`
-    if (!stdout.write(text)) await drained(stdout)
-  }
+    return isColored ? `\x1b[${colors[line.charAt(0)]}m${line}\x1b[0m` : line
+  })
+  return printLines(stdout, lines)
 }
 
 /** Prints `result` as a JSON object with `changes` added, piecewise because they can exceed a string. */
@@ -30,11 +30,11 @@ export async function printJsonWithChanges(
   { stdout }: Pick<CommandProcess, 'stdout'>,
 ): Promise<void> {
   printLine(stdout, JSON.stringify({ ...result, changes: [] }).slice(0, -']}'.length))
-  for (const [index, change] of changes.entries()) {
-    const json = JSON.stringify(secrets.jsonOf(change))
-    printLine(stdout, index < changes.length - 1 ? `${json},` : json)
-    await drained(stdout)
-  }
+  const lines = changes.values().map((change, index) => {
+    const json = JSON.stringify(secrets.jsonOf(change)) + (index < changes.length - 1 ? ',' : '')
+    return stdout.isTTY ? escapeControls(json) : json
+  })
+  await printLines(stdout, lines)
   printLine(stdout, ']}')
   await drained(stdout)
   secrets.printHint()
@@ -46,11 +46,11 @@ export function describeChange({ key, before, after }: Change): string {
   if (before === undefined) return `+ ${name} = ${describeValue(after ?? '')}`
   const lease = before.isLeased ? ' (leased)' : ''
   if (after === undefined) return `- ${name} = ${describeValue(before.value)}${lease}`
-  const [old = '', wanted = ''] = [toText(before.value), toText(after)]
+  const [old, wanted] = [toText(before.value), toText(after)]
   let common = 0
-  while (common < old.length && old[common] === wanted[common]) common++
+  while (common < (old?.length ?? 0) && old?.[common] === wanted?.[common]) common++
   const from = common > 2 * contextLength ? common - contextLength : 0
-  return `~ ${name} = ${describeValue(before.value, from)} -> ${describeValue(after, from)}${lease}`
+  return `~ ${name} = ${describeFrom(from, before.value, old)} -> ${describeFrom(from, after, wanted)}${lease}`
 }
 
 /** Returns the diff line for a key that is left to its client. */
@@ -92,8 +92,11 @@ export function describeKey(key: ByteString): string {
 }
 
 /** Quotes the start of a value, or gives the size of a binary one. */
-export function describeValue(value: ByteString, from = 0): string {
-  const text = toText(value)
+export function describeValue(value: ByteString): string {
+  return describeFrom(0, value, toText(value))
+}
+
+function describeFrom(from: number, value: ByteString, text: string | undefined): string {
   if (text === undefined) return `(binary, ${counted(value.length, 'byte')})`
   return quote(from > 0 ? `...${text.slice(from)}` : text)
 }

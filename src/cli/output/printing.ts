@@ -13,6 +13,21 @@ export function printLine(output: Output, line: string | Buffer): void {
   output.write('\n')
 }
 
+/** Collects text up to this length, since a write per line is a system call per line. */
+const charactersPerWrite = 64 * 1024
+
+/** Prints many lines, and waits for a slow reader. The caller escapes them for a terminal. */
+export async function printLines(output: Writable, lines: Iterable<string>): Promise<void> {
+  let text = ''
+  for (const line of lines) {
+    text += `${line}\n`
+    if (text.length < charactersPerWrite) continue
+    if (!output.write(text)) await drained(output)
+    text = ''
+  }
+  if (text !== '' && !output.write(text)) await drained(output)
+}
+
 /** Prints an error or a warning. It is always escaped, because a redirected stderr often reaches a terminal too. */
 export function printProblem(output: { write(text: string): unknown }, message: string): void {
   for (const line of message.split('\n')) {

@@ -11,7 +11,7 @@ import {
   xmlSecrets,
 } from './secrets/fields.js'
 import { namesSecret } from './secrets/names.js'
-import { patternSecrets } from './secrets/patterns.js'
+import { isBareWord, patternSecrets } from './secrets/patterns.js'
 import type { Span } from './secrets/span.js'
 
 export { looksSecret } from './secrets/names.js'
@@ -32,6 +32,7 @@ const jsonStart = new RegExp(
 /** Returns a value's secrets in order, with overlapping ones merged. */
 function findSecrets(key: string, value: string): Span[] {
   if (namesSecret(key, value)) return [{ start: 0, end: value.length, name: '' }]
+  if (isBareWord(value)) return []
   // An import may store text as a JSON string.
   return secretsInString(key, value, 0) ?? secretsInText(key, value, 0)
 }

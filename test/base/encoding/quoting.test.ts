@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { abridge, escapeControls, excerpt, quote } from '../../../src/base/encoding/quoting.js'
 
 test('short printable input is unchanged', () => {
@@ -28,4 +28,19 @@ test('terminal control characters are escaped', () => {
   expect(escapeControls('\0\x07\x1b[2J\r\n\x7f\x9b\u202e')).toBe(
     '\\u0000\\u0007\\u001b[2J\\r\\n\\u007f\\u009b\\u202e',
   )
+})
+
+test.each(['"', '\n', '\x7f', 'é', '😀', '\ud83d'])('%j is quoted whole or not at all', (last) => {
+  const escaped = escapeControls(JSON.stringify(last).slice(1, -1))
+  for (let length = 190; length <= 201; length++) {
+    const start = 'x'.repeat(length)
+    const fits = length + Buffer.byteLength(escaped) <= 200
+    expect(quote(start + last)).toBe(fits ? `"${start}${escaped}"` : `"${start.slice(0, 200)}..."`)
+  }
+})
+
+test('a short text is escaped in one piece', () => {
+  using stringify = vi.spyOn(JSON, 'stringify')
+  quote('é"'.repeat(40))
+  expect(stringify.mock.calls.length).toBe(1)
 })

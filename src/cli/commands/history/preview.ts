@@ -57,13 +57,17 @@ export class Preview {
     this.#check = { store, prefixes: await schemaPrefixes(store), changes: [] }
   }
 
-  async add(change: Change): Promise<void> {
-    this.count.add([change])
-    if (this.#check?.prefixes.some((prefix) => change.key.startsWith(prefix))) {
-      this.#check.changes.push(change)
+  async add(changes: readonly Change[]): Promise<void> {
+    this.count.add(changes)
+    for (const change of changes) {
+      if (this.#check?.prefixes.some((prefix) => change.key.startsWith(prefix))) {
+        this.#check.changes.push(change)
+      }
+      if (this.#flags.json) this.#changes.push(change)
     }
-    if (this.#flags.json) this.#changes.push(change)
-    else await printDiff([this.#secrets.mask(change)], this.#process)
+    if (this.#flags.json) return
+    const masked = changes.map((change) => this.#secrets.mask(change))
+    await printDiff(masked, this.#process)
   }
 
   /** Adds a key that is left to its client. */

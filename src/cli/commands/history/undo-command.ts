@@ -64,7 +64,7 @@ function revisionOf({ operands: [text = ''] }: Subcommand<'undo'>): number {
 /** Returns whether the plan is to be written. */
 async function show(plan: UndoPlan, revision: number, preview: Preview): Promise<boolean> {
   const { changes, skipped, conflicts, unchanged } = plan
-  for (const change of changes) await preview.add(change)
+  await preview.add(changes)
   for (const key of skipped) await preview.skip(key)
   for (const { key, before } of conflicts) {
     const later = before

@@ -38,7 +38,7 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
     const plan = await planCopy(store, request)
     const { write, canUndo } = await prepareCopy(store, plan, flags)
     await preview.useSchemasOf(remote)
-    for (const change of plan.changes) await preview.add(change)
+    await preview.add(plan.changes)
     for (const key of plan.skipped) await preview.skip(key)
     const [source, destination] = [describeKey(plan.source), describeKey(plan.destination)]
     const subject = { source, destination, unchanged: plan.unchanged }

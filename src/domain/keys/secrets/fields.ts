@@ -2,6 +2,7 @@
 // scanners take linear time, accept damaged and embedded documents, and need no parser in the web UI.
 
 import { markBytes } from '../../../base/encoding/text-decoding.js'
+import { matchesOf } from './matches.js'
 import { namesSecret } from './names.js'
 import type { Span } from './span.js'
 
@@ -138,7 +139,8 @@ function lineFrom(text: string, start: number): string {
 export function* settingSecrets(text: string): Generator<Span> {
   const parents: { readonly indent: number; readonly name: string }[] = []
   let [end, section] = [0, '']
-  for (const { 0: head, 1: margin = '', 2: field, 3: title = '', index } of text.matchAll(
+  for (const { 0: head, 1: margin = '', 2: field, 3: title = '', index } of matchesOf(
+    text,
     settings,
   )) {
     if (index < end) continue
@@ -189,7 +191,7 @@ export function* labelledSecrets(text: string): Generator<Span> {
   if (!text.includes('value')) return
   const open: Entry[] = []
   let end = 0
-  for (const { 0: head, 1: margin = '', 2: field, index } of text.matchAll(settings)) {
+  for (const { 0: head, 1: margin = '', 2: field, index } of matchesOf(text, settings)) {
     if (index < end) continue
     if (field === undefined) open.length = 0
     const [start, entry] = [index + head.length, entryOf(open, margin)]
@@ -207,7 +209,10 @@ export function* labelledSecrets(text: string): Generator<Span> {
 
 /** Finds settings that are commented out, which often still hold a valid secret. */
 export function* commentedSecrets(text: string): Generator<Span> {
-  for (const { 0: line, 1: name = '', 2: value = '', index } of text.matchAll(commentedSettings)) {
+  for (const { 0: line, 1: name = '', 2: value = '', index } of matchesOf(
+    text,
+    commentedSettings,
+  )) {
     const end = index + line.length
     if (namesSecret(name, value)) yield { start: end - value.length, end, name: `#${name}` }
   }
@@ -222,7 +227,8 @@ export function* xmlSecrets(text: string): Generator<Span> {
   /** An element without an end tag is a placeholder, as in `login <password>`. */
   const open = new Map<string, Omit<Span, 'end'>>()
   let [label, textStart] = ['', 0]
-  for (const { 0: tag, 1: slash, 2: element = '', 3: attributes = '', index } of text.matchAll(
+  for (const { 0: tag, 1: slash, 2: element = '', 3: attributes = '', index } of matchesOf(
+    text,
     tags,
   )) {
     const start = index + tag.length

@@ -64,12 +64,30 @@ function wordsOf(name: string): string {
  * compares words, so `apiKey` and `secrets/x` match, but `tokenizer` and `public_key` do not.
  */
 export function looksSecret(name: string): boolean {
-  return secretWords.test(wordsOf(name))
+  return kindOf(name) === 'secret'
 }
 
 /** Like {@link looksSecret}, but also true for a name such as `REDIS_AUTH` with an opaque value at `start`. */
 export function namesSecret(name: string, text: string, start = 0): boolean {
+  const kind = kindOf(name)
+  if (kind !== 'ambiguous') return kind === 'secret'
+  return !plainValue.test(text.slice(start, start + 80))
+}
+
+type NameKind = 'secret' | 'ambiguous' | 'plain'
+
+/** A diff asks about each name twice, because both versions of a value have the same key and fields. */
+const recentKinds = new Map<string, NameKind>()
+const maxRecentNames = 64
+const maxRecentLength = 500
+
+function kindOf(name: string): NameKind {
+  let kind = recentKinds.get(name)
+  if (kind !== undefined) return kind
   const words = wordsOf(name)
-  if (secretWords.test(words)) return true
-  return ambiguousWords.test(words) && !plainValue.test(text.slice(start, start + 80))
+  if (secretWords.test(words)) kind = 'secret'
+  else kind = ambiguousWords.test(words) ? 'ambiguous' : 'plain'
+  if (recentKinds.size === maxRecentNames) recentKinds.clear()
+  if (name.length <= maxRecentLength) recentKinds.set(name, kind)
+  return kind
 }

@@ -1,5 +1,6 @@
 // Finds secrets within a line: in URLs, connection strings, command lines and HTTP headers.
 
+import { matchesOf } from './matches.js'
 import { namesSecret } from './names.js'
 import type { Span } from './span.js'
 
@@ -104,7 +105,7 @@ const parameterValues = {
 function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
   const values = isJson ? parameterValues.inJson : parameterValues.inText
   let end = 0
-  for (const { 0: head, 1: name = '', index } of text.matchAll(parameterNames)) {
+  for (const { 0: head, 1: name = '', index } of matchesOf(text, parameterNames)) {
     const start = index + head.length
     if (index < end || !namesSecret(name, text, start)) continue
     // Between semicolons, a value can contain spaces and "&".
@@ -119,7 +120,7 @@ function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
 /** Finds the default of a reference to a secret, as in `${DB_PASSWORD:-x}`. */
 function* defaultSecrets(text: string): Generator<Span> {
   let end = 0
-  for (const { 0: head, 1: dashed, 2: plain, index } of text.matchAll(referenceDefaults)) {
+  for (const { 0: head, 1: dashed, 2: plain, index } of matchesOf(text, referenceDefaults)) {
     const [name, start] = [dashed ?? plain ?? '', index + head.length]
     if (index < end || !namesSecret(name, text, start)) continue
     let depth = 0
@@ -144,7 +145,7 @@ function isNextFlag(text: string, start: number, head: string, separator: string
 /** Finds the argument after a flag such as `--password`, in a command line or an array. */
 function* argumentSecrets(text: string, isJson: boolean): Generator<Span> {
   let end = 0
-  for (const { 0: head, 1: name = '', 2: separator = '', index } of text.matchAll(flagNames)) {
+  for (const { 0: head, 1: name = '', 2: separator = '', index } of matchesOf(text, flagNames)) {
     const start = index + head.length
     if (index < end || plainFlags.test(name) || !namesSecret(name, text, start)) continue
     if (isNextFlag(text, start, head, separator)) continue
@@ -159,12 +160,17 @@ function* argumentSecrets(text: string, isJson: boolean): Generator<Span> {
   }
 }
 
+/** Whether a text has none of the separators, quotes and brackets that every scanner but that for web tokens needs. */
+export function isBareWord(text: string): boolean {
+  return !/[^\w./+-]|eyJ/.test(text)
+}
+
 export function* patternSecrets(text: string, isJson: boolean): Generator<Span> {
   yield* parameterSecrets(text, isJson)
   yield* argumentSecrets(text, isJson)
   yield* defaultSecrets(text)
   for (const pattern of secretPatterns) {
-    for (const { indices } of text.matchAll(pattern)) {
+    for (const { indices } of matchesOf(text, pattern)) {
       const [start, end] = indices?.at(-1) ?? [0, 0]
       yield { start, end, name: '' }
     }
