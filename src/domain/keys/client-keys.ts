@@ -23,6 +23,11 @@ export function isBookkeeping(entry: KeyVersion | undefined): boolean {
   return entry !== undefined && (isRecordKey(entry.key.toString()) || holdsOffsets(entry))
 }
 
+/** False if the name alone shows that a key is no bookkeeping, so that its value is not needed. */
+export function mayBeBookkeeping(key: string): boolean {
+  return isRecordKey(key) || isNamedLikeOffsets(key)
+}
+
 /** Whether a key is a rollout record. The name decides, because a fleet replaces a damaged value. */
 export function isRecordKey(key: string): boolean {
   return /\.rollout\/[\da-f]{16}\/record$/.test(key)

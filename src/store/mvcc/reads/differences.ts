@@ -1,7 +1,11 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
 import { describeSkipped } from '../../../base/errors/skipped-revisions.js'
-import { areLostOffsets, belongsToClient } from '../../../domain/keys/client-keys.js'
+import {
+  areLostOffsets,
+  belongsToClient,
+  mayBeBookkeeping,
+} from '../../../domain/keys/client-keys.js'
 import { reservedSpan } from '../../../domain/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
@@ -23,6 +27,7 @@ const maxExaminedBytes = 128 * 1024 * 1024
 const keysPerRow = 4
 
 type KeyRangeRequest = Pick<DiffRequest, 'key' | 'rangeEnd'>
+type Versions = Pick<KeyDiff, 'before' | 'after'>
 
 /** Compares the keys of a range between revisions, and paces the reads that this takes. */
 export class Comparison {
@@ -82,7 +87,7 @@ export class Comparison {
   }
 
   /** Returns undefined if the key has the same value and lease at both revisions. */
-  difference(record: number, from: number, to: number): KeyDiff | undefined {
+  difference(record: number, from: number, to: number): Versions | undefined {
     const { index } = this.#reader
     const earlier = index.versionAt(record, from)
     const latest = index.versionAt(record, to)
@@ -90,10 +95,8 @@ export class Comparison {
     const before = this.read(record, earlier)
     const after = this.read(record, latest)
     const isSame =
-      before && after && before.lease === after.lease && before.value.equals(after.value)
-    if (isSame) return undefined
-    const leased = isOfClient(after) || (isOfClient(before) && !this.isRestorable(before, to))
-    return KeyDiff.create({ before, after, leased })
+      before && after && before.lease === after.lease && before.compareValue(after) === 0
+    return isSame ? undefined : { before, after }
   }
 
   /** Whether a version holds consumer offsets that are restored if they are absent at `revision`. */
@@ -152,7 +155,8 @@ export function isLeased(keyValue: KeyValue | undefined): boolean {
 }
 
 export function isOfClient(keyValue: KeyValue | undefined): boolean {
-  return isLeased(keyValue) || belongsToClient(keyValue)
+  if (keyValue === undefined) return false
+  return isLeased(keyValue) || (mayBeBookkeeping(keyValue.byteKey) && belongsToClient(keyValue))
 }
 
 /** @throws Rejection `compacted`, `future-revision` */
@@ -202,7 +206,14 @@ export function* readDiff(
   yield* comparison.walk((record) => {
     const found = comparison.difference(record, fromRevision, toRevision)
     if (found !== undefined) {
-      const diff = keysOnly ? withoutValues(found) : found
+      const { before, after } = found
+      const leased =
+        isOfClient(after) || (isOfClient(before) && !comparison.isRestorable(before, toRevision))
+      const diff = KeyDiff.create({
+        before: keysOnly ? before?.withoutValue() : before,
+        after: keysOnly ? after?.withoutValue() : after,
+        leased,
+      })
       const ownBytes = (diff.before?.encoded.length ?? 0) + (diff.after?.encoded.length ?? 0)
       bytes += ownBytes
       const last = diffs.at(-1)
@@ -217,10 +228,6 @@ export function* readDiff(
     return nextAfter === undefined
   })
   return DiffResponse.create({ diffs, toRevision, nextAfter: nextAfter ?? Buffer.alloc(0) })
-}
-
-function withoutValues({ before, after, leased }: KeyDiff): KeyDiff {
-  return KeyDiff.create({ before: before?.withoutValue(), after: after?.withoutValue(), leased })
 }
 
 /** The parts of the span below and above `__metastore/`. Either may be empty or reversed. */
