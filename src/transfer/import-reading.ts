@@ -1,6 +1,6 @@
+import { type FirstKeys, withoutEmptySpans } from './empty-spans.js'
 import type { ImportFile } from './import-file.js'
 import { fitsOneRevision, type ImportPlan, type TransactionLimits } from './import-plan.js'
-import type { FirstKeys } from './import-warnings.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import { readKeys, type StoredPage, type TransferStore } from './transfer-store.js'
 
@@ -17,17 +17,28 @@ export async function readCurrent(
   file: ImportFile,
   { prefix, limits, onProgress }: ReadOptions,
 ): Promise<StoredPage> {
-  const keys = file.entries.map(({ key }) => key)
+  const total = file.entries.length
+  const keys = prefix === undefined ? await keysToRead(store, file, limits) : []
   const pages = prefix === undefined ? readKeys(store, keys, limits) : store.readPrefix(prefix)
   const entries: StoredEntry[] = []
   let [revision, pageCount] = [0, 0]
   for await (const page of pages) {
     for (const entry of page.entries) entries.push(entry)
     revision = page.revision
-    const read = prefix === undefined ? ++pageCount * limits.maxOperations : entries.length
-    onProgress?.(Math.min(read, keys.length))
+    const unread = keys.length - ++pageCount * limits.maxOperations
+    onProgress?.(Math.min(prefix === undefined ? total - unread : entries.length, total))
   }
   return { entries, revision }
+}
+
+/** The file's keys that may exist. One is read in any case, for the revision. */
+async function keysToRead(
+  store: TransferStore,
+  { entries }: ImportFile,
+  limits: TransactionLimits,
+): Promise<ByteString[]> {
+  const possible = await withoutEmptySpans(entries, firstKeysOf(store), limits)
+  return (possible.length > 0 ? possible : entries.slice(0, 1)).map(({ key }) => key)
 }
 
 export function firstKeysOf(store: TransferStore): FirstKeys {

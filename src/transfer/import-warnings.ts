@@ -1,5 +1,6 @@
 // Finds the stored keys that an import would leave above or below its own, as `db` is above `db/port`.
 
+import { type FirstKeys, type KeyRange, rangeBatches, withoutEmptySpans } from './empty-spans.js'
 import { ImportError } from './file-entry.js'
 import type { Change, TransactionLimits } from './import-plan.js'
 import { describeProblems, maxKeyDepth } from './keys/index.js'
@@ -8,15 +9,6 @@ import { decodeUtf8 } from './utf8.js'
 
 /** Bounds the extra reads of a bulk load. */
 const maxCheckedKeys = 20_000
-
-interface Range {
-  readonly key: ByteString
-  /** Empty for a single key. */
-  readonly rangeEnd: ByteString
-}
-
-/** Reads the first key of each range in one transaction. Returns undefined if that is rejected. */
-export type FirstKeys = (ranges: readonly Range[]) => Promise<readonly StoredEntry[] | undefined>
 
 interface WarningOptions {
   readonly prefix: ByteString | undefined
@@ -49,19 +41,12 @@ export async function importWarnings(
 }
 
 async function findKeys(
-  ranges: Range[],
+  ranges: readonly KeyRange[],
   firstKeys: FirstKeys,
-  { maxOperations, maxBytes }: TransactionLimits,
+  limits: TransactionLimits,
 ): Promise<StoredEntry[]> {
   const keys: StoredEntry[] = []
-  while (ranges.length > 0) {
-    const batch: Range[] = []
-    for (let bytes = 0; batch.length < maxOperations && bytes < maxBytes / 4;) {
-      const range = ranges.pop()
-      if (range === undefined) break
-      batch.push(range)
-      bytes += 2 * range.key.length
-    }
+  for (const batch of rangeBatches(await withoutEmptySpans(ranges, firstKeys, limits), limits)) {
     const found = await firstKeys(batch)
     // Each denial is audited, so one is enough. Keys that the user cannot read stop nothing.
     if (found === undefined) break
@@ -71,10 +56,10 @@ async function findKeys(
 }
 
 /** Covers the keys above and below each added key, as `db` is above `db/port`. */
-function rangesAround(changes: readonly Change[], prefix: ByteString): Range[] {
+function rangesAround(changes: readonly Change[], prefix: ByteString): KeyRange[] {
   const added = changes.filter(({ key, before }) => before === undefined && !key.endsWith('/'))
   const parents = new Set<ByteString>()
-  const ranges: Range[] = []
+  const ranges: KeyRange[] = []
   for (const { key } of added.slice(0, maxCheckedKeys)) {
     // Starts after `key/`, which is only a folder marker.
     ranges.push({ key: `${key}/\0`, rangeEnd: `${key}0` })
@@ -86,7 +71,8 @@ function rangesAround(changes: readonly Change[], prefix: ByteString): Range[] {
     }
   }
   for (const key of parents) ranges.push({ key, rangeEnd: '' })
-  return ranges
+  // The parents come first, in case a later read is denied.
+  return ranges.reverse()
 }
 
 function warningOf(entries: readonly StoredEntry[], reason: string): string[] {

@@ -2,8 +2,8 @@
 
 import { parseJson } from '../../base/encoding/parse-json.js'
 
-/** Spares most text the cost of an exception. */
-const jsonStart = /^\s*(?:["[{\d-]|true|false|null)/
+/** Spares most text the cost of an exception, including IDs, addresses and dates that start with a digit. */
+const mayBeJson = /^\s*(?:["[{]|(?:-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)\s*$)/
 export const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /** `text` and `quoted` are the two spellings of a string. */
@@ -28,7 +28,7 @@ export interface DecodedValue {
 
 /** Every reader of settings decodes with this function. */
 export function decodeValue(stored: string): DecodedValue {
-  const value = jsonStart.test(stored) ? parseJson(stored) : undefined
+  const value = mayBeJson.test(stored) ? parseJson(stored) : undefined
   if (value === undefined) return { type: 'text', value: stored, text: stored }
   if (value === null) return { type: 'null', value, text: '' }
   if (typeof value === 'string') return { type: 'quoted', value, text: value }
