@@ -7,6 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ValidateFunction } from 'ajv'
 import { excerpt } from '../base/encoding/quoting.js'
 import { ruleLimits } from '../domain/rules/rule-limits.js'
+import { schemaBytesOf } from '../domain/rules/schema-bytes.js'
 import type { SchemaBundle } from '../domain/rules/schema-checker.js'
 import { readDocument } from '../transfer/index.js'
 import { compileBundle } from './bundle.js'
@@ -97,8 +98,7 @@ function foldersAbove(path: string): string[] {
 
 function checkLimits({ files }: SchemaBundle, path: string): void {
   const { schemaBytes, schemaFiles } = ruleLimits
-  const bytes = files.reduce((sum, { name, json }) => sum + Buffer.byteLength(name + json), 0)
-  if (bytes <= schemaBytes && files.length <= schemaFiles) return
+  if (schemaBytesOf({ files }) <= schemaBytes && files.length <= schemaFiles) return
   throw new Error(
     `schema ${excerpt(path)}: a stored schema is limited to ${schemaBytes / 1024} KiB of JSON and ${schemaFiles} files; use schemas for smaller prefixes`,
   )

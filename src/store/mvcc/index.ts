@@ -52,7 +52,7 @@ export type { RevisionGaps } from './rows/revision-gaps.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export { ruleRequestError } from './rules/change-rule.js'
 export { countQuotaBytes } from './rules/quota-bytes.js'
-export { quotePrefix, type Rule, schemaBytesOf } from './rules/rule.js'
+export type { Rule } from './rules/rule.js'
 export type { Attempt, RuleTable } from './rules/rule-table.js'
 export {
   digestOfSchema,

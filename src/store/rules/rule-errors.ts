@@ -1,8 +1,8 @@
 import type { ByteString } from '../../base/encoding/bytes.js'
 import { abridge, escapeControls, maxMessageBytes } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { quotePrefix } from '../../domain/rules/quote-prefix.js'
 import type { SchemaVerdict } from '../../domain/rules/schema-checker.js'
-import { quotePrefix } from '../mvcc/index.js'
 
 const maxViolationBytes = 512
 /** Room for the counts that follow the listed violations. */

@@ -6,6 +6,7 @@ import { type ByteString, prefixEnd, toByteString } from '../../base/encoding/by
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
+import { schemaBytesOf } from '../../domain/rules/schema-bytes.js'
 import type { SchemaChecker, SchemaVerdict } from '../../domain/rules/schema-checker.js'
 import {
   type ChangeRule,
@@ -21,7 +22,6 @@ import {
   digestOfSettings,
   type Rule,
   readSettings,
-  schemaBytesOf,
   singleKey,
   type WritePlan,
 } from '../mvcc/index.js'

@@ -4,6 +4,7 @@ import {
   prefixEnd,
   toByteString,
 } from '../../base/encoding/bytes.js'
+import { schemaBytesOf } from '../../domain/rules/schema-bytes.js'
 import {
   ChangeRule,
   ChangeRuleRequest,
@@ -15,7 +16,7 @@ import {
   RuleSummary,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { type KeyRange, ruleRequestError, schemaBytesOf } from '../mvcc/index.js'
+import { type KeyRange, ruleRequestError } from '../mvcc/index.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
 import { schemaNotFound } from './rule-errors.js'

@@ -2,6 +2,7 @@ import { rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { changeRule, getSchema, listRules, type RemoteStore } from '../../../client/index.js'
+import type { SchemaBundle } from '../../../domain/rules/schema-checker.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { describeKey } from '../../output/diff-printing.js'
 import { printPreview } from '../../output/dry-run.js'
@@ -34,13 +35,25 @@ export async function setSchema(
   await withStore(command, process, async (store) => {
     if (await isEmpty(store, name)) warn(`${quote(name)} has no keys; check the prefix for a typo`)
     if (command.flags['dry-run']) {
-      const { checkStoredSettings } = await import('./stored-settings.js')
       await checkStoredSettings(store, name, { files })
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
     await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch(listViolations)
     return printResult([`Set ${subject}`], fields, command, process)
   })
+}
+
+/** Checks the settings as the server would before it stores the schema. */
+async function checkStoredSettings(
+  store: RemoteStore,
+  prefix: string,
+  schema: SchemaBundle,
+): Promise<void> {
+  const { checkPrefixes } = await import('../shared/prefix-check.js')
+  const found = await checkPrefixes(store, [toByteString(Buffer.from(prefix))], () => schema)
+  if (found === undefined) return
+  const heading = `the stored settings do not match the schema of ${quote(prefix)}:`
+  throw new MetastoreError('schema-violation', [heading, ...found.problems].join('\n  '))
 }
 
 /** False if the caller may not read the prefix, so that the change reports what it needs. */

@@ -2,21 +2,11 @@
 // import can name the lines at fault.
 
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
-import { quote } from '../../../base/encoding/quoting.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { getSchema, listRules, type RemoteStore } from '../../../client/index.js'
-import { readPrefix } from '../../../client/stored-entries.js'
-import { belongsToClient } from '../../../domain/keys/client-keys.js'
-import type { CheckedEntry } from '../../../schema/settings-tree.js'
-import type { ByteString, Change, ImportFile } from '../../../transfer/index.js'
-
-interface PlannedWrite {
-  /** A key keeps the lease of its `before`. */
-  readonly changes: readonly Change[]
-  readonly deletedPrefix?: ByteString
-  /** The source of the changes, whose lines the problems name. */
-  readonly file?: ImportFile
-}
+import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
+import type { ByteString } from '../../../transfer/index.js'
+import type { PlannedWrite } from './prefix-check.js'
 
 interface Mismatch {
   /** Such as `the schema of "shop/"`. */
@@ -45,49 +35,15 @@ export async function findMismatch(
   if (write.changes.length === 0 && write.deletedPrefix === undefined) return undefined
   const prefixes = (await schemaPrefixes(store)).filter((prefix) => touches(write, prefix))
   if (prefixes.length === 0) return undefined
-  // `put` and `del` start faster without these.
-  const { problemLines } = await import('../../../schema/schema-check.js')
-  const checker = (await import('../../../schema/worker-checker.js')).workerChecker()
-  try {
-    for (const prefix of prefixes) {
-      const schema = await getSchema(store, fromByteString(prefix))
-      const settings = await settingsAfter(store, prefix, write)
-      // Each schema is used once, so its prefix identifies it.
-      const verdict = await checker.check({ prefix, schema, schemaDigest: prefix, settings })
-      if (verdict.count === 0) continue
-      const name = `the schema of ${quote(fromByteString(prefix).toString())}`
-      return { name, problems: problemLines(verdict, settings) }
-    }
-    return undefined
-  } finally {
-    await checker.close()
-  }
+  // `put` and `del` start faster without it.
+  const { checkPrefixes } = await import('./prefix-check.js')
+  const schemaOf = (prefix: ByteString) => getSchema(store, fromByteString(prefix))
+  const found = await checkPrefixes(store, prefixes, schemaOf, write)
+  return found && { name: `the schema of ${quotePrefix(found.prefix)}`, problems: found.problems }
 }
 
 function touches({ changes, deletedPrefix }: PlannedWrite, prefix: ByteString): boolean {
   if (changes.some(({ key }) => key.startsWith(prefix))) return true
   if (deletedPrefix === undefined) return false
   return deletedPrefix.startsWith(prefix) || prefix.startsWith(deletedPrefix)
-}
-
-async function settingsAfter(
-  store: RemoteStore,
-  prefix: ByteString,
-  { changes, deletedPrefix, file }: PlannedWrite,
-): Promise<CheckedEntry[]> {
-  const entries = new Map<ByteString, CheckedEntry & { readonly isLeased: boolean }>()
-  for await (const page of readPrefix(store, prefix)) {
-    for (const entry of page.entries) {
-      const isDeleted = deletedPrefix !== undefined && entry.key.startsWith(deletedPrefix)
-      if (!isDeleted) entries.set(entry.key, entry)
-    }
-  }
-  for (const { key, before, after } of changes.filter(({ key }) => key.startsWith(prefix))) {
-    if (after === undefined) entries.delete(key)
-    else entries.set(key, { key, value: after, isLeased: before?.isLeased ?? false })
-  }
-  const lines = new Map(file?.entries.map(({ key, line }) => [key, line]))
-  return [...entries.values()]
-    .filter((entry) => !belongsToClient(entry))
-    .map(({ key, value }) => ({ key, value, line: lines.get(key) }))
 }

@@ -2,7 +2,9 @@ import { decodeUtf8 } from '../../../base/encoding/byte-string.js'
 import { toByteString } from '../../../base/encoding/bytes.js'
 import type { MetastoreError } from '../../../base/errors/errors.js'
 import { reservedPrefix } from '../../../domain/keys/reserved-prefix.js'
+import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
 import { ruleLimits } from '../../../domain/rules/rule-limits.js'
+import { schemaBytesOf } from '../../../domain/rules/schema-bytes.js'
 import {
   type ChangeRule,
   ChangeRuleRequest,
@@ -15,7 +17,7 @@ import {
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
-import { quotePrefix, type Rule, schemaBytesOf } from './rule.js'
+import type { Rule } from './rule.js'
 import { savedRule } from './rule-rows.js'
 import { digestOfSettings, readSettings } from './settings.js'
 

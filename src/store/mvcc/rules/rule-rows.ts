@@ -6,13 +6,14 @@ import {
   toByteString,
 } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
+import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
 import { PrefixRule } from '../../../wire/index.js'
 import { type CorruptionSink, corruptionIn, type EngineView } from '../../engine/engine.js'
 import { readTable } from '../rows/row-reader.js'
 import { metaRow, rowFormats, rulePrefix, settingsRevisionPrefix } from '../rows/rows.js'
 import type { TableSizes } from '../rows/table-census.js'
 import type { Stage } from '../writes/stage.js'
-import { quotePrefix, type Rule } from './rule.js'
+import type { Rule } from './rule.js'
 import { digestOfSchema } from './settings.js'
 
 type Rows = CorruptionSink & Pick<EngineView, 'get'>

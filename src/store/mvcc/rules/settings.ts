@@ -5,6 +5,7 @@ import {
   toByteString,
 } from '../../../base/encoding/bytes.js'
 import { FieldHash } from '../../../base/encoding/field-hash.js'
+import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
 import { ruleLimits } from '../../../domain/rules/rule-limits.js'
 import type { StoredSetting } from '../../../domain/rules/schema-checker.js'
 import type { KeyValue, PrefixSchema } from '../../../wire/index.js'
@@ -21,7 +22,6 @@ import type { Readable } from '../reads/range.js'
 import { Scratch } from '../reads/scratch.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
-import { quotePrefix } from './rule.js'
 
 /**
  * Reads the settings under a prefix at `readable.revision`, in key order.

@@ -39,6 +39,15 @@ test('an import and its dry run check the stored schema, and name the lines', as
   expect(await run('--prefix app/shop/', 'discount: 5\nlock: new')).toMatchObject({ code: 0 })
 })
 
+test('a dry run rejects more settings than a check allows', async () => {
+  const { run } = await start({ schemas: { 'p/': {} } })
+  const file = JSON.stringify(
+    Object.fromEntries(Array.from({ length: 20_001 }, (_, at) => [at, 1])),
+  )
+  const { code, err } = await run('--prefix p/ --dry-run --format json', file)
+  expect([code, err]).toEqual([1, expect.stringContaining('would have more than 20000 settings')])
+})
+
 test('the server checks an import by a user who may not read the whole prefix', async () => {
   const own = ['app/shop/discount']
   const { run } = await start({
