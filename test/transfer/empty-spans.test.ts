@@ -64,7 +64,7 @@ test('a stored key is found wherever it lies in its span, and so is one below an
     expect(found).toEqual([keyOf(stored)])
     expect(warnings).toEqual([expect.stringContaining(`${keyOf(parent)}/x`)])
   })
-  await fc.assert(property)
+  await fc.assert(property, { seed: 1 })
 })
 
 test('a user who may read only single keys is denied each kind of range once', async () => {

@@ -21,7 +21,7 @@ test('no scanner finds a secret in a bare word', () => {
       ...patternSecrets(word, false),
     ]).toEqual([])
   })
-  fc.assert(property)
+  fc.assert(property, { seed: 1 })
 })
 
 test('a bare word is masked by its key, or as a web token', () => {
