@@ -103,7 +103,7 @@ const storedFormats = {
    */
   startMarkers: { name: 'start marker', introducedIn: { 1: '0.7.0', 2: '0.8.0', 3: '0.9.0' } },
   /** A cache: any other version is ignored, and the index is rebuilt from the rows. */
-  savedIndex: { name: 'saved index', introducedIn: { 2: second } },
+  savedIndex: { name: 'saved index', introducedIn: { 2: second, 3: '0.11.0' } },
   /** A client's `cacheFile`. It is not in a data directory, and is written in 1, because nothing uses what 2 added. */
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
   /** The field `earlier` in that file, which holds the stable values if it is present. It is no longer written. */

@@ -5,6 +5,7 @@ export {
   EncodedKeyValues,
   EncodedRangeResponse,
   EncodingRangeResponse,
+  encodeKeyValueFields,
   encodeKeyValues,
   KeyValueFieldWriter,
   keyValuesIn,

@@ -1,6 +1,6 @@
 import { asBuffer, type ByteString, emptyBuffer } from '../base/encoding/bytes.js'
 import { Reader } from './reader.js'
-import { rowWriter } from './writer.js'
+import { rowWriter, type Writer } from './writer.js'
 
 /** The fields of a {@link KeyValue}. */
 export interface KeyValueFields {
@@ -60,6 +60,11 @@ export class KeyValue {
     return this.encoded.subarray(valueStart, valueEnd)
   }
 
+  /** The length of the key, without creating a buffer. */
+  get keyBytes(): number {
+    return this.layout.keyEnd - this.layout.keyStart
+  }
+
   /** The length of the value, without creating a buffer. */
   get valueBytes(): number {
     return this.layout.valueEnd - this.layout.valueStart
@@ -111,18 +116,22 @@ export class KeyValue {
 }
 
 /** The tags, lengths and numbers of an encoding, and what the writer reserves beyond them. */
-const maxOverheadBytes = 66
+export const maxOverheadBytes = 66
 
 function encode(fields: KeyValueFields): Buffer {
-  // The writer works backwards.
   const writer = rowWriter.begin(fields.key.length + fields.value.length + maxOverheadBytes)
+  writeKeyValue(fields, writer)
+  return writer.finish()
+}
+
+/** Writes the canonical encoding. The writer works backwards. */
+export function writeKeyValue(fields: KeyValueFields, writer: Writer): void {
   if (fields.lease !== 0n) writer.id(48, fields.lease)
   if (fields.value.length > 0) writer.bytes(42, fields.value)
   if (fields.version !== 0) writer.int64(32, fields.version)
   if (fields.modRevision !== 0) writer.int64(24, fields.modRevision)
   if (fields.createRevision !== 0) writer.int64(16, fields.createRevision)
   if (fields.key.length > 0) writer.bytes(10, fields.key)
-  return writer.finish()
 }
 
 /** The numeric fields and the offsets of the key and value in the encoding. */

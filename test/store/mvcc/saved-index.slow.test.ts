@@ -98,10 +98,16 @@ async function contentsOf(state: KeyValueState): Promise<unknown> {
     const { keyValues, count } = await state.range(
       RangeRequest.create({ ...everything, revision: asked }),
     )
+    const names = RangeRequest.create({ ...everything, revision: asked, keysOnly: true })
+    expect((await state.range(names)).keyValues.map(({ encoded }) => encoded)).toEqual(
+      keyValues.map((keyValue) => keyValue.withoutValue().encoded),
+    )
     return { count, pairs: keyValues.map(({ encoded }) => encoded.toString('latin1')) }
   }
   const oldest = await at(Math.max(compactedRevision, 1))
   const leases = state.leases.ids().map((id) => [id, state.attachedKeys(id).map(String)])
+  for (let back = 25; back < 60; back += 7)
+    await at(Math.max(compactedRevision, revision - back, 1))
   const newest = await at(0)
   return { revision, compactedRevision, quota: state.quota, leases, oldest, newest }
 }

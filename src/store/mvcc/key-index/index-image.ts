@@ -98,7 +98,7 @@ function copyAsOf(revision: number, index: KeyIndex, record: number, copies: Key
     main,
     sub: past.sub(version),
     createRevision: main,
-    version: 1,
+    version: past.putCount(version),
     lease: 0n,
     valueBytes,
   })

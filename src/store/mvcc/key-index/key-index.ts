@@ -412,7 +412,9 @@ export class KeyIndex {
     const bytes = this.#cost(record)
     const main = records.main(record)
     const sub = records.sub(record)
-    records.setPast(record, this.past.add(records.past(record), main, sub, until, bytes))
+    const putCount = records.hasLease(record) ? 0 : records.version(record)
+    const superseded = { main, sub, until, bytes, putCount }
+    records.setPast(record, this.past.add(records.past(record), superseded))
     this.#liveBytes -= bytes
   }
 

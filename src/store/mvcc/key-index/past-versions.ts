@@ -8,7 +8,23 @@ const bytesUnit = 2
 const subWord = 6
 const previousWord = 7
 const jumpWord = 8
-const depthWord = 9
+/** The rank of the jump pointer in the low bits, and the put count above them. */
+const packedWord = 9
+const rankBits = 6
+const maxPutCount = 2 ** (32 - rankBits) - 1
+
+/** A version that is being superseded. */
+export interface Superseded {
+  /** The revision and sub-revision that wrote it. */
+  readonly main: number
+  readonly sub: number
+  /** The revision that supersedes it. */
+  readonly until: number
+  /** Its quota cost. */
+  readonly bytes: number
+  /** See {@link PastVersions.putCount}. */
+  readonly putCount: number
+}
 
 export interface SavedVersions {
   readonly first: number
@@ -23,7 +39,7 @@ export interface SavedVersions {
  * prefix. Each has a stable number; 0 means none.
  *
  * Each version links to the key's previous version and has a jump pointer further back, which makes
- * a search O(log n), as in a skip list.
+ * a search O(log n), as in a skip list. A jump of rank k goes back 2^k - 1 versions.
  */
 export class PastVersions {
   readonly #queue = new EntryQueue(unitsPerVersion)
@@ -41,11 +57,8 @@ export class PastVersions {
     return this.#replacedBytes
   }
 
-  /**
-   * Adds the version written at `main`/`sub` and superseded at revision `until`. `previous` is the
-   * key's last added version, and `bytes` the quota cost.
-   */
-  add(previous: number, main: number, sub: number, until: number, bytes: number): number {
+  /** Adds a version. `previous` is the key's last added version. */
+  add(previous: number, { main, sub, until, bytes, putCount }: Superseded): number {
     const queue = this.#queue
     const version = queue.add()
     this.#replacedBytes += bytes
@@ -53,10 +66,14 @@ export class PastVersions {
     queue.setNumber(version, untilUnit, until)
     queue.setNumber(version, bytesUnit, this.#replacedBytes)
     queue.setWord(version, subWord, sub)
-    if (!this.#isKnown(previous)) return version
-    queue.setWord(version, previousWord, version - previous)
-    queue.setWord(version, jumpWord, version - this.#jumpOver(previous))
-    queue.setWord(version, depthWord, queue.word(previous, depthWord) + 1)
+    let rank = 0
+    if (this.#isKnown(previous)) {
+      const jump = this.#jumpOver(previous)
+      rank = jump === previous ? 1 : this.#rank(previous) + 1
+      queue.setWord(version, previousWord, version - previous)
+      queue.setWord(version, jumpWord, version - jump)
+    }
+    queue.setWord(version, packedWord, (putCount > maxPutCount ? 0 : putCount << rankBits) | rank)
     return version
   }
 
@@ -81,6 +98,11 @@ export class PastVersions {
 
   sub(version: number): number {
     return this.#queue.word(version, subWord)
+  }
+
+  /** The `version` field of its KeyValue, or 0 if it has a lease or the count is too large to keep. */
+  putCount(version: number): number {
+    return this.#queue.word(version, packedWord) >>> rankBits
   }
 
   /** The version's quota cost. */
@@ -158,9 +180,11 @@ export class PastVersions {
     const first = this.#before(previous, jumpWord)
     const second = this.#isKnown(first) ? this.#before(first, jumpWord) : 0
     if (!this.#isKnown(second)) return previous
-    const depth = this.#queue.word(first, depthWord)
-    const nearBy = this.#queue.word(previous, depthWord) - depth
-    return nearBy === depth - this.#queue.word(second, depthWord) ? second : previous
+    return this.#rank(previous) === this.#rank(first) ? second : previous
+  }
+
+  #rank(version: number): number {
+    return this.#queue.word(version, packedWord) & ((1 << rankBits) - 1)
   }
 
   /** The revision that replaced the version. */

@@ -1,8 +1,9 @@
 import { type ByteString, emptyBuffer } from '../../../base/encoding/bytes.js'
 import {
   EncodedKeyValues,
-  encodeKeyValues,
+  encodeKeyValueFields,
   KeyValue,
+  type KeyValueFields,
   KeyValueFieldWriter,
 } from '../../../wire/index.js'
 import { type CorruptionSink, corruptionIn } from '../../engine/engine.js'
@@ -102,25 +103,48 @@ export function findVersion(
 /** What compares, filters and sorts need of a key, other than its value. */
 export type Facts = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version' | 'lease'>
 
-/** The latest version is served from the index alone. */
+/** Reads a row only for a previous version that had a lease, or whose key has been deleted since. */
 export function factsOf(reader: KeyReader, record: number, version: number): Facts {
-  if (version > 0) return readVersion(reader, record, version)
-  const { records } = reader.index
-  return {
-    createRevision: records.createRevision(record),
-    modRevision: records.main(record),
-    version: records.version(record),
-    lease: records.lease(record),
+  const { records, past } = reader.index
+  const createRevision = records.createRevision(record)
+  if (version === 0) {
+    const modRevision = records.main(record)
+    return {
+      createRevision,
+      modRevision,
+      version: records.version(record),
+      lease: records.lease(record),
+    }
   }
+  const modRevision = past.main(version)
+  const putCount = past.putCount(version)
+  if (putCount === 1) return { createRevision: modRevision, modRevision, version: 1, lease: 0n }
+  const isSinceCreation = createRevision > 0 && createRevision <= modRevision
+  if (putCount > 0 && isSinceCreation)
+    return { createRevision, modRevision, version: putCount, lease: 0n }
+  return readVersion(reader, record, version)
 }
 
 /** Reads a version without its value, and charges it to the reader's share. */
-export function readName(reader: KeyReader, record: number, past: number): KeyValue {
+function nameOf(reader: KeyReader, record: number, past: number): KeyValueFields {
   const { createRevision, modRevision, version, lease } = factsOf(reader, record, past)
   const key = reader.index.records.key(record)
-  const name = KeyValue.of({ key, value: emptyBuffer, createRevision, modRevision, version, lease })
-  reader.share?.take(name.encoded.length + keyOverheadBytes)
-  return name
+  reader.share?.take(key.length + keyOverheadBytes)
+  return { key, value: emptyBuffer, createRevision, modRevision, version, lease }
+}
+
+/** Like {@link readKeys}, without the values. */
+export function* readNames(reader: KeyReader, span: KeySpan, take: Take): Steps<Taken> {
+  const fields: Buffer[] = []
+  const names: KeyValueFields[] = []
+  let count = 0
+  const rest = yield* walkKeys(reader, span, take, (record, version) => {
+    if (names.length === reader.keysPerTurn) fields.push(encodeKeyValueFields(names.splice(0)))
+    names.push(nameOf(reader, record, version))
+    count++
+  })
+  if (names.length > 0) fields.push(encodeKeyValueFields(names))
+  return { keyValues: new EncodedKeyValues(fields, count), rest }
 }
 
 /** Reads keys that exist at `revision`, in the given order. */
@@ -135,17 +159,17 @@ export function* readRecords(
   for (let at = 0; at < records.length;) {
     if (at > 0) yield* otherWork(reader)
     const found = new FoundVersions(reader)
-    const names: KeyValue[] = []
+    const names: KeyValueFields[] = []
     const end = Math.min(at + keysPerTurn, records.length)
     for (let bytes = 0; at < end && bytes < bytesPerTurn; at++) {
       const record = records[at] as number
       const version = index.versionAt(record, revision)
       const ownBytes = versionBytes(index, record, version)
       bytes += ownBytes
-      if (keysOnly) names.push(readName(reader, record, version))
+      if (keysOnly) names.push(nameOf(reader, record, version))
       else found.add(record, version, ownBytes)
     }
-    if (keysOnly) fields.push(...encodeKeyValues(names).fields)
+    if (keysOnly) fields.push(encodeKeyValueFields(names))
     else fields.push(yield* found.read(reader.share))
   }
   return new EncodedKeyValues(fields, records.length)
@@ -182,7 +206,7 @@ export function* walkKeys(
     let pastBytes = 0
     const next = reader.index.walk(rest, walk, (record, version) => {
       if (pastBytes >= bytesPerTurn) return false
-      // The index lacks the details of a previous version, so `visit` may read its whole row.
+      // `visit` may have to read the whole row of a previous version.
       if (version > 0) pastBytes += reader.index.pastBytes(version)
       bytes += reader.index.records.keyBytes(record)
       isFull = (limit > 0 && count === limit) || (count > 0 && bytes > maxBytes)
@@ -270,8 +294,6 @@ export function versionBytes(index: KeyIndex, record: number, version: number): 
 
 /** A version whose row is not in the cache. */
 interface Missing {
-  /** Index in the batch. */
-  readonly at: number
   readonly record: number
   readonly isNewest: boolean
   readonly main: number
@@ -286,6 +308,7 @@ class FoundVersions {
   /** Row cache positions, or 0 for a miss. */
   readonly #cached: number[] = []
   readonly #missing: Missing[] = []
+  readonly #missingRows: ByteString[] = []
 
   constructor(reader: KeyReader) {
     this.#reader = reader
@@ -304,47 +327,63 @@ class FoundVersions {
     if (!isCached) {
       const main = index.main(record, version)
       const sub = index.sub(record, version)
-      this.#missing.push({ at: this.size, record, isNewest, main, sub })
+      this.#missing.push({ record, isNewest, main, sub })
+      this.#missingRows.push(changeRow(main, sub))
     }
     this.#cached.push(isCached ? place : 0)
   }
 
-  /** Returns the encoded `kvs` fields of a RangeResponse. */
+  /**
+   * Returns the encoded `kvs` fields of a RangeResponse. Its loops are in plain methods, because V8
+   * takes several times as long to optimize a generator.
+   */
   *read(share: ByteShare | undefined): Steps<Buffer> {
     share?.take(this.bytes + this.size * fieldOverheadBytes)
     if (this.#missing.length === 0) return this.#copyCached()
-    const { cache } = this.#reader
     // Copy the cached rows first, since they may be evicted during the read.
-    const rows = this.#cached.map((place) => (place === 0 ? undefined : cache.get(place)))
-    const names = this.#missing.map(({ main, sub }) => changeRow(main, sub))
-    const read = yield* settled(this.#reader.getMany(names))
-    for (const [index, missing] of this.#missing.entries()) {
-      const row = read[index]
-      if (row === undefined) throw corruptionIn(this.#reader, lostRowsError(missing.main))
-      rows[missing.at] = row
-      this.#keep(missing, row)
-    }
-    return this.#join(rows as Buffer[])
+    const cached = this.#cachedRows()
+    return this.#join(cached, yield* settled(this.#reader.getMany(this.#missingRows)))
+  }
+
+  #cachedRows(): Buffer[] {
+    const rows: Buffer[] = []
+    for (const place of this.#cached) if (place !== 0) rows.push(this.#reader.cache.get(place))
+    return rows
   }
 
   #copyCached(): Buffer {
     const { cache } = this.#reader
-    const writer = new KeyValueFieldWriter(this.#cached.map((place) => cache.lengthOf(place)))
+    const lengths: number[] = []
+    for (const place of this.#cached) lengths.push(cache.lengthOf(place) | 0)
+    const writer = new KeyValueFieldWriter(lengths)
     for (const place of this.#cached) cache.copyTo(writer.bytes, writer.next(), place)
     return writer.bytes
   }
 
-  #join(rows: readonly Buffer[]): Buffer {
-    const writer = new KeyValueFieldWriter(rows.map(({ length }) => length))
+  #join(cached: readonly Buffer[], read: Rows): Buffer {
+    const rows: Buffer[] = []
+    const lengths: number[] = []
+    let readCount = 0
+    for (const place of this.#cached) {
+      const row =
+        place === 0
+          ? this.#take(this.#missing[readCount] as Missing, read[readCount++])
+          : (cached[rows.length - readCount] as Buffer)
+      rows.push(row)
+      lengths.push(row.length | 0)
+    }
+    const writer = new KeyValueFieldWriter(lengths)
     for (const row of rows) writer.bytes.set(row, writer.next())
     return writer.bytes
   }
 
-  /** Caches the row, unless the key changed or its record was reused during the read. */
-  #keep({ record, isNewest, main, sub }: Missing, row: Buffer): void {
+  /** Caches a row that was read, unless the key changed or its record was reused during the read. */
+  #take({ record, isNewest, main, sub }: Missing, row: Buffer | undefined): Buffer {
+    if (row === undefined) throw corruptionIn(this.#reader, lostRowsError(main))
     const { index, cache } = this.#reader
     const { records } = index
-    if (!isNewest || records.main(record) !== main || records.sub(record) !== sub) return
-    cache.add(record, row)
+    if (isNewest && records.main(record) === main && records.sub(record) === sub)
+      cache.add(record, row)
+    return row
   }
 }

@@ -18,10 +18,8 @@ import {
   keyOverheadBytes,
   readKey,
   readKeys,
-  readName,
+  readNames,
   spanOf,
-  type Take,
-  walkKeys,
 } from './key-reader.js'
 import { Scratch } from './scratch.js'
 
@@ -85,12 +83,7 @@ export function* executeRange(
   const reverse = request.sortOrder === SortOrder.DESCEND
   const take = { revision, limit: Math.max(request.limit, 0), reverse }
   const count = take.limit > 0 ? yield* countKeys(reader, span, revision) : -1
-  if (request.keysOnly) {
-    const { keyValues } = yield* readNames(reader, span, take)
-    const all = count < 0 ? keyValues.length : count
-    return { keyValues, more: keyValues.length < all, count: all }
-  }
-  const { keyValues } = yield* readKeys(reader, span, take)
+  const { keyValues } = yield* (request.keysOnly ? readNames : readKeys)(reader, span, take)
   const all = count < 0 ? keyValues.count : count
   return new EncodedRange(keyValues, keyValues.count < all, all)
 }
@@ -107,29 +100,6 @@ export function rangeOfKey(
   const shown = request.keysOnly ? keyValue.withoutValue() : keyValue
   if (isWanted) reader.share?.take(shown.encoded.length)
   return { keyValues: isWanted ? [shown] : [], more: false, count: 1 }
-}
-
-function* readDecoded(
-  reader: KeyReader,
-  span: KeySpan,
-  take: Take,
-): Steps<{ keyValues: readonly KeyValue[]; rest: KeySpan | undefined }> {
-  const { keyValues, rest } = yield* readKeys(reader, span, take)
-  reader.share?.take(keyValues.count * keyOverheadBytes)
-  return { keyValues: keyValuesIn(keyValues.fields), rest }
-}
-
-/** Reads keys without values. */
-function* readNames(
-  reader: KeyReader,
-  span: KeySpan,
-  take: Take,
-): Steps<{ keyValues: readonly KeyValue[]; rest: KeySpan | undefined }> {
-  const keyValues: KeyValue[] = []
-  const rest = yield* walkKeys(reader, span, take, (record, version) => {
-    keyValues.push(readName(reader, record, version))
-  })
-  return { keyValues, rest }
 }
 
 /** The revision to read. @throws Rejection `future-revision`, `compacted` */
@@ -251,9 +221,15 @@ export class RangePieces {
     const { limit: wanted } = this.#request
     const limit = wanted > 0 ? Math.min(maxKeys, wanted - this.#taken) : maxKeys
     const take = { revision: this.#revision, limit, maxBytes }
-    const { keyValues, rest } = this.#request.keysOnly
-      ? yield* readNames(this.#reader, span, take)
-      : yield* readDecoded(this.#reader, span, take)
+    const { keysOnly } = this.#request
+    const { keyValues: encoded, rest } = yield* (keysOnly ? readNames : readKeys)(
+      this.#reader,
+      span,
+      take,
+    )
+    // Names are already charged as decoded.
+    if (!keysOnly) this.#reader.share?.take(encoded.count * keyOverheadBytes)
+    const keyValues = keyValuesIn(encoded.fields)
     this.#taken += keyValues.length
     if (rest === undefined) return { keyValues, end: { more: false, count: this.#taken } }
     if (wanted <= 0 || this.#taken < wanted) {

@@ -62,6 +62,22 @@ test('a keys-only list of the current revision reads no rows', async () => {
   for (const read of reads) expect(read).not.toHaveBeenCalled()
 })
 
+test('a keys-only list of an earlier revision reads rows only for keys that were deleted since', async () => {
+  const engine = new MemoryEngine()
+  const state = await KeyValueState.open(engine, { rowCacheBytes: 0 })
+  const put = (keys) => applyAll(state, ...[...keys].map((key) => operation.put(key, 'v', 0n)))
+  await put('aabccdde')
+  const { revision } = state
+  const expected = (await state.range(keysOnly())).keyValues.map(({ encoded }) => encoded)
+  await applyAll(state, ...[...'cde'].map((key) => operation.deleteRange(key, '')))
+  await put('abde')
+  const get = vi.spyOn(engine, 'get')
+  const { keyValues } = await state.range(keysOnly({ revision }))
+  expect(keyValues.map(({ encoded }) => encoded)).toEqual(expected)
+  // The index knows that the first version of `e` is its own creation.
+  expect(get).toHaveBeenCalledTimes(2)
+})
+
 test('a keys-only range does not see the leases of uncommitted writes', async () => {
   const state = await leasedState()
   for (const [at, change] of changes.entries()) await state.apply(7 + at, 1, change)
