@@ -87,7 +87,9 @@ function* chooseInIndex(reader: KeyReader, choice: Choice): Chosen {
   yield* best.scan((span, take) =>
     walkKeys(reader, span, take, (record, version) => {
       const facts = factsOf(reader, record, version)
-      if (passesFilters(request, facts)) best.add({ record, rank: rankOf(facts) ?? position++ })
+      if (!passesFilters(request, facts)) return
+      const ranked = { record, rank: rankOf(facts) ?? position++ }
+      if (best.wants(ranked)) best.add(ranked)
     }),
   )
   const records = best.items.map(({ record }) => record)
@@ -116,7 +118,7 @@ function* chooseByValue(reader: KeyReader, choice: Choice): Chosen {
     const { keyValues, rest } = yield* readKeys(reader, span, chunk)
     for (const keyValue of keyValuesIn(keyValues.fields)) {
       // A copy, so that it does not retain its chunk.
-      if (passesFilters(request, keyValue))
+      if (passesFilters(request, keyValue) && best.wants(keyValue))
         best.add(KeyValue.fromEncoded(Buffer.from(keyValue.encoded)))
     }
     return rest
@@ -140,12 +142,23 @@ class Best<Item extends object> {
   readonly #reader: KeyReader
   readonly #choice: Choice
   readonly #order: Order<Item>
+  /** Positive if `left` comes after `right` in the response. */
+  readonly #compare: (left: Item, right: Item) => number
+  /** The last item within the limit, once the limit has cut off another. */
+  #worst: Item | undefined
   #bytes = 0
 
   constructor(reader: KeyReader, choice: Choice, order: Order<Item>) {
     this.#reader = reader
     this.#choice = choice
     this.#order = order
+    const isDescending = choice.request.sortOrder === SortOrder.DESCEND
+    this.#compare = isDescending ? (left, right) => order.compare(right, left) : order.compare
+  }
+
+  /** Whether the item can still be within the limit. Most cannot, so they are never sorted. */
+  wants(item: Item): boolean {
+    return this.#worst === undefined || this.#compare(item, this.#worst) < 0
   }
 
   add(item: Item): void {
@@ -174,15 +187,14 @@ class Best<Item extends object> {
 
   *#trim(): Steps<void> {
     const { request, scratch } = this.#choice
-    const { compare, bytesOf } = this.#order
-    const isDescending = request.sortOrder === SortOrder.DESCEND
-    const order = isDescending ? (left: Item, right: Item) => compare(right, left) : compare
-    const sorted = yield* sortInTurns(this.items, order, async () => {
+    const { bytesOf } = this.#order
+    const sorted = yield* sortInTurns(this.items, this.#compare, async () => {
       await runSteps(otherWork(this.#reader))
     })
     this.items = sorted.slice(0, request.limit > 0 ? request.limit : undefined)
     if (this.items.length === sorted.length) return
     this.more = true
+    this.#worst = this.items.at(-1)
     this.#bytes = this.items.reduce((sum, item) => sum + bytesOf(item), 0)
     scratch.shrinkTo(this.#bytes)
   }

@@ -1,8 +1,12 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { MemoryEngine } from '../../../../src/store/engine/index.js'
+import { KeyValueState } from '../../../../src/store/mvcc/index.js'
 import { sortInTurns } from '../../../../src/store/mvcc/reads/sort.js'
 import { runSteps } from '../../../../src/store/mvcc/steps.js'
-import { KeyValue } from '../../../../src/wire/index.js'
+import { KeyValue, RangeRequest, SortOrder, SortTarget } from '../../../../src/wire/index.js'
 import { seededRandom } from '../../../support/seeded-random.js'
+import { applyAll } from '../apply-commands.js'
+import { bytes, operation } from '../state-harness.js'
 
 test('sorts any number of keys stably, yielding periodically', async () => {
   const random = seededRandom(1)
@@ -28,4 +32,24 @@ test('sorts any number of keys stably, yielding periodically', async () => {
     expect(keysOf(sorted) === keysOf(expected)).toBe(true)
     expect(pauses).toBeGreaterThanOrEqual(Math.floor((count - 1) / 2048))
   }
+})
+
+test('a sorted range with a limit compares most keys only once', async () => {
+  const random = seededRandom(2)
+  const state = await KeyValueState.open(new MemoryEngine(), { keysPerTurn: 32 })
+  const values = Array.from({ length: 2000 }, () => `${random.below(900) + 100}`)
+  await applyAll(state, ...values.map((value, at) => operation.put(`k${1000 + at}`, value, 0n)))
+  const compare = vi.spyOn(KeyValue.prototype, 'compareValue')
+  const sort = { sortTarget: SortTarget.VALUE, sortOrder: SortOrder.DESCEND, limit: 5 }
+  const { keyValues, more } = await state.range(
+    RangeRequest.create({ key: bytes('k'), rangeEnd: bytes('l'), ...sort }),
+  )
+  const comparisons = compare.mock.calls.length
+  compare.mockRestore()
+  const expected = [...values.keys()].sort((left, right) => values[right] - values[left])
+  expect(keyValues.map(({ key }) => `${key}`)).toEqual(
+    expected.slice(0, 5).map((at) => `k${1000 + at}`),
+  )
+  expect(more).toBe(true)
+  expect(comparisons).toBeLessThan(1.2 * values.length)
 })
