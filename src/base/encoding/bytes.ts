@@ -44,9 +44,12 @@ function orderedWords(high: number, low: number): ByteString {
 
 /** Decodes an {@link orderedNumber} at `offset`. */
 export function readOrderedNumber(text: ByteString, offset: number): number {
-  let value = 0
-  for (let index = offset; index < offset + 8; index++) value = value * 256 + text.charCodeAt(index)
-  return value
+  return readWord(text, offset) * 0x1_0000_0000 + readWord(text, offset + 4)
+}
+
+function readWord(text: ByteString, at: number): number {
+  const high = text.charCodeAt(at) * 256 + text.charCodeAt(at + 1)
+  return (high * 256 + text.charCodeAt(at + 2)) * 256 + text.charCodeAt(at + 3)
 }
 
 /** Returns etcd's key range for a prefix. A range end of `\0` means unbounded. */

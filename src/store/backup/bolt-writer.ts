@@ -1,3 +1,4 @@
+import { emptyBuffer } from '../../base/encoding/bytes.js'
 import { invariant } from '../../base/errors/errors.js'
 import {
   branchFlag,
@@ -41,6 +42,7 @@ export interface BoltFile {
 }
 
 const metaPages = 2
+const fieldsPerElement = 3
 /** A node is full once it reaches this size. It may span several pages. */
 const nodeBytes = 128 * 1024
 /** A freelist this long stores its count before the page IDs. */
@@ -191,69 +193,82 @@ interface Element {
   readonly detail?: number
 }
 
-/** The last node of one level of a tree. */
+/**
+ * The last node of one level of a tree. It copies each element at once, because objects that wait
+ * for a full node make every garbage collection slow.
+ */
 class Node {
   readonly #flag: number
-  #elements: Element[] = []
-  #bytes = pageHeaderBytes
+  /** The key length, value length and detail of each element. */
+  readonly #fields: number[] = []
+  /** Their keys and values. */
+  #data = emptyBuffer
+  #dataBytes = 0
 
   constructor(flag: number) {
     this.#flag = flag
   }
 
   get firstKey(): Buffer {
-    return this.#elements[0]?.key ?? Buffer.alloc(0)
+    return Buffer.from(this.#data.subarray(0, this.#fields[0] ?? 0))
   }
 
   /** Requiring two elements makes each level smaller than the one below. */
   get isFull(): boolean {
-    return this.#bytes >= nodeBytes + pageHeaderBytes && this.#elements.length > 1
+    return this.#count * elementBytes + this.#dataBytes >= nodeBytes && this.#count > 1
   }
 
-  add(element: Element): void {
-    this.#elements.push(element)
-    this.#bytes += elementBytes + element.key.length + (element.value?.length ?? 0)
+  add({ key, value = emptyBuffer, detail = 0 }: Element): void {
+    const valueAt = this.#dataBytes + key.length
+    const end = valueAt + value.length
+    if (end > this.#data.length) this.#data = Buffer.concat([this.#data], 2 * end)
+    this.#data.set(key, this.#dataBytes)
+    this.#data.set(value, valueAt)
+    this.#dataBytes = end
+    this.#fields.push(key.length, value.length, detail)
   }
 
   /** Writes and resets the node. Returns its first page ID. */
   write(pages: PageSink): number {
-    const elements = this.#elements
-    const count = Math.ceil(this.#bytes / pageBytes)
-    this.#elements = []
-    this.#bytes = pageHeaderBytes
-    return pages.add(count, (id) => {
+    const dataAt = pageHeaderBytes + this.#count * elementBytes
+    const end = dataAt + this.#dataBytes
+    const count = Math.ceil(end / pageBytes)
+    const first = pages.add(count, (id) => {
       const page = Buffer.allocUnsafeSlow(count * pageBytes)
-      writePageHeader(page, id, this.#flag, elements.length, count - 1)
-      let at = pageHeaderBytes
-      let dataAt = at + elements.length * elementBytes
-      for (const element of elements) {
-        dataAt = writeElement(page, at, dataAt, element)
-        at += elementBytes
-      }
-      return page.fill(0, dataAt)
+      writePageHeader(page, id, this.#flag, this.#count, count - 1)
+      this.#writeHeaders(page, dataAt)
+      this.#data.copy(page, dataAt, 0, this.#dataBytes)
+      return page.fill(0, end)
     })
+    this.#fields.length = 0
+    this.#dataBytes = 0
+    return first
   }
-}
 
-/** Writes the element's header at `at` and its data at `dataAt`. Returns the next data offset. */
-function writeElement(
-  page: Buffer,
-  at: number,
-  dataAt: number,
-  { key, value, detail = 0 }: Element,
-): number {
-  const valueAt = dataAt + key.length
-  page.set(key, dataAt)
-  if (value === undefined) {
-    page.writeUInt32LE(dataAt - at, at)
-    page.writeUInt32LE(key.length, at + 4)
-    writeUInt64(page, detail, at + 8)
-    return valueAt
+  get #count(): number {
+    return this.#fields.length / fieldsPerElement
   }
-  page.set(value, valueAt)
-  page.writeUInt32LE(detail, at)
-  page.writeUInt32LE(dataAt - at, at + 4)
-  page.writeUInt32LE(key.length, at + 8)
-  page.writeUInt32LE(value.length, at + 12)
-  return valueAt + value.length
+
+  /** Each header has the distance from itself to the element's key. */
+  #writeHeaders(page: Buffer, firstKeyAt: number): void {
+    const fields = this.#fields
+    let at = pageHeaderBytes
+    let keyAt = firstKeyAt
+    for (let field = 0; field < fields.length; field += fieldsPerElement, at += elementBytes) {
+      const keyBytes = fields[field] as number
+      const valueBytes = fields[field + 1] as number
+      const detail = fields[field + 2] as number
+      if (this.#flag === branchFlag) {
+        page.writeUInt32LE(keyAt - at, at)
+        page.writeUInt32LE(keyBytes, at + 4)
+        writeUInt64(page, detail, at + 8)
+      } else {
+        page.writeUInt32LE(detail, at)
+        page.writeUInt32LE(keyAt - at, at + 4)
+        page.writeUInt32LE(keyBytes, at + 8)
+        page.writeUInt32LE(valueBytes, at + 12)
+      }
+      keyAt += keyBytes + valueBytes
+    }
+  }
 }

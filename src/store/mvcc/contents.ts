@@ -20,7 +20,7 @@ import { rulesVersion } from './release.js'
 import { readAllInfo } from './revision-info/captured-info.js'
 import { RestoredInfo } from './revision-info/restored-info.js'
 import type { UncertainTimes } from './revision-info/uncertain-times.js'
-import { isMarkerKey, RevisionGaps } from './rows/revision-gaps.js'
+import { isMarker, RevisionGaps } from './rows/revision-gaps.js'
 import { readRows } from './rows/row-reader.js'
 import {
   alarmPrefix,
@@ -28,7 +28,7 @@ import {
   changeRows,
   decodeMeta,
   encodeMeta,
-  isTombstone,
+  isTombstoneRow,
   leasePrefix,
   leaseRow,
   type Meta,
@@ -190,7 +190,7 @@ function* liveChanges(
 
 function changeOf({ key, value }: Row): Change {
   const keyValue = KeyValue.fromEncoded(value)
-  return { main: mainOf(key), sub: subOf(key), isDeletion: isTombstone(keyValue), keyValue }
+  return { main: mainOf(key), sub: subOf(key), isDeletion: isTombstoneRow(value), keyValue }
 }
 
 async function* read(
@@ -262,7 +262,7 @@ async function* restoredRows(
   for await (const changes of contents.changes()) {
     for (const { main, sub, isDeletion, keyValue, isStored } of changes) {
       const { key } = keyValue
-      if (isMarkerKey(key) && main > compactedRevision) {
+      if (isMarker(keyValue) && main > compactedRevision) {
         gaps = gaps.with({ last: Math.max(revision, compactedRevision), next: main, index: 0 })
       }
       revision = main

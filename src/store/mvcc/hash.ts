@@ -136,7 +136,8 @@ class ChangeHash {
   /** Compacted changes are included only if they are live at `livingAt`. */
   async run(livingAt: number): Promise<{ hash: number; isAnyLive: boolean }> {
     const checksum = new ChangeChecksum()
-    let isAnyLive = false
+    // It matters only after a compaction, and costs an index lookup per change until one is found.
+    let isAnyLive = this.#compactedRevision <= 0
     const tally = emptyTally()
     await eachRow(this.#view, changeRows(0, this.#revision + 1), this.#pause, (row) => {
       this.#census.add(tally, row)

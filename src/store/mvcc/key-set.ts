@@ -60,7 +60,8 @@ export class KeySet {
   }
 
   has(key: ByteString): boolean {
-    return this.covers({ start: key, end: key })
+    const range = this.#ranges[this.#countUpTo(key) - 1]
+    return range !== undefined && isBefore(key, range.end)
   }
 
   /**

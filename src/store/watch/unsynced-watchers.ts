@@ -14,7 +14,7 @@ import type { Watcher, WatcherStream } from './watcher.js'
  * Bounds on rows per read. The limit is halved after a large read and doubled after a small one.
  */
 const minRows = 16
-const maxRows = 512
+const maxRows = 2048
 const largeReadBytes = 4 * 1024 * 1024
 const smallReadBytes = 1024 * 1024
 const retryDelayMs = 100

@@ -24,8 +24,7 @@ import {
 import { getFromLayers, type OverlayLayers } from './overlay.js'
 
 /** Rows per read. Kept small so that long scans do not starve other work. */
-const maxChunkRows = 64
-const maxBackgroundChunkRows = 256
+const maxChunkRows = 256
 /** Startup scans use larger chunks, of about 2 ms each. */
 const maxStartChunkRows = 1024
 /** Up to this many lookups are synchronous, which is faster than using the thread pool. */
@@ -72,11 +71,17 @@ export class LevelView implements EngineView {
 
   getMany(keys: readonly ByteString[]): Values | Promise<Values> {
     if (this.#closed) throw closedError('view')
-    const values = keys.map((key) => getFromLayers(this.#overlay, key))
-    const missing = keys.filter((_, index) => values[index] === null)
+    const values: (Buffer | undefined | null)[] = []
+    const missing: ByteString[] = []
+    for (const key of keys) {
+      const value = getFromLayers(this.#overlay, key)
+      values.push(value)
+      if (value === null) missing.push(key)
+    }
     if (missing.length > maxBlockingRows) return this.#readMany(missing, values)
-    return values.map((value, index) =>
-      value === null ? this.#snapshot.get(keys[index] as ByteString) : value,
+    return filledIn(
+      values,
+      missing.map((key) => this.#snapshot.get(key)),
     )
   }
 
@@ -117,12 +122,15 @@ export class LevelView implements EngineView {
       ahead = end < missing.length ? this.#readChunk(missing, end) : undefined
       // A damaged row abandons that read.
       ahead?.catch(() => {})
-      for (const value of stored) {
-        read.push(value && this.#snapshot.decode(missing[read.length] as ByteString, value))
-      }
+      this.#decodeInto(read, missing, stored)
     }
-    let next = 0
-    return values.map((value) => (value === null ? read[next++] : value))
+    return filledIn(values, read)
+  }
+
+  #decodeInto(read: (Buffer | undefined)[], keys: readonly ByteString[], stored: Values): void {
+    for (const value of stored) {
+      read.push(value && this.#snapshot.decode(keys[read.length] as ByteString, value))
+    }
   }
 
   #readChunk(keys: readonly ByteString[], from: number): Promise<Values> {
@@ -132,6 +140,13 @@ export class LevelView implements EngineView {
       return this.#snapshot.getManyStored(keys.slice(from, from + maxRowsAtOnce))
     })
   }
+}
+
+/** Replaces each null with the next value of `read`. */
+function filledIn(values: readonly (Buffer | undefined | null)[], read: Values): Values {
+  if (read.length === values.length) return read
+  let next = 0
+  return values.map((value) => (value === null ? read[next++] : value))
 }
 
 /**
@@ -417,8 +432,7 @@ class DiskCursor implements RowCursor {
 }
 
 function maxChunkOf({ priority }: RowRange): number {
-  if (priority === 'start') return maxStartChunkRows
-  return priority === 'background' ? maxBackgroundChunkRows : maxChunkRows
+  return priority === 'start' ? maxStartChunkRows : maxChunkRows
 }
 
 /** Upper bound on LevelDB's size for a chunk. Each key character takes up to two bytes. */

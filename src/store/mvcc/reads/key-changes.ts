@@ -1,9 +1,9 @@
 import { KeyValue } from '../../../wire/index.js'
-import { corruptionIn } from '../../engine/engine.js'
+import { corruptionIn, type Row } from '../../engine/engine.js'
 import type { KeyIndex } from '../key-index/key-index.js'
 import type { KeySet } from '../key-set.js'
 import { type ChangeRange, readChanges } from '../rows/change-sequence.js'
-import { isMarkerKey } from '../rows/revision-gaps.js'
+import { isMarker } from '../rows/revision-gaps.js'
 import { changeRow, isTombstone, mainOf, subOf } from '../rows/rows.js'
 import { lostRowsError } from '../rows/scan-errors.js'
 import { ChangeSearch, countCandidates, type FoundChange } from './change-search.js'
@@ -62,18 +62,8 @@ async function* scanWhileCheaper(
   let waste = 0
   let candidates: number | undefined
   for await (const rows of readChanges(reader.hold(), range)) {
-    const changes: Change[] = []
-    for (const { key, value } of rows) {
-      const keyValue = KeyValue.fromEncoded(value)
-      if (isMarkerKey(keyValue.key)) continue
-      const main = mainOf(key)
-      const sub = subOf(key)
-      const isWanted =
-        (keys === undefined || keys.has(keyValue.byteKey)) &&
-        survives(range.compactedRevision, reader.index, { main, sub, keyValue })
-      waste += isWanted ? -lookupCost : 1 + value.length / bytesPerCost
-      changes.push({ main, sub, keyValue, isWanted })
-    }
+    const changes = changesOf(rows, reader.index, range.compactedRevision, keys)
+    waste += wasteOf(changes)
     yield changes
     const last = changes.at(-1)
     if (last === undefined) continue
@@ -85,6 +75,35 @@ async function* scanWhileCheaper(
     }
   }
   return undefined
+}
+
+function changesOf(
+  rows: readonly Row[],
+  index: KeyIndex,
+  compactedRevision: number,
+  keys: KeySet | undefined,
+): Change[] {
+  const changes: Change[] = []
+  for (const { key, value } of rows) {
+    const keyValue = KeyValue.fromEncoded(value)
+    if (isMarker(keyValue)) continue
+    const main = mainOf(key)
+    const sub = subOf(key)
+    const isWanted =
+      (keys === undefined || keys.has(keyValue.byteKey)) &&
+      survives(compactedRevision, index, { main, sub, keyValue })
+    changes.push({ main, sub, keyValue, isWanted })
+  }
+  return changes
+}
+
+/** How much more scanning these changes has cost than looking up the wanted ones. */
+function wasteOf(changes: readonly Change[]): number {
+  let waste = 0
+  for (const { keyValue, isWanted } of changes) {
+    waste += isWanted ? -lookupCost : 1 + keyValue.encoded.length / bytesPerCost
+  }
+  return waste
 }
 
 /** Obsolete rows stay stored until they are swept, which members do at different times. */

@@ -3,6 +3,7 @@
 
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../../base/formats.js'
+import type { KeyValue } from '../../../wire/index.js'
 import type { Engine } from '../../engine/engine.js'
 import { revisionGapsRow } from './rows.js'
 
@@ -12,7 +13,7 @@ const gapBytes = 4 * 8
 /** The revisions between `last` and `next`, exclusive. The keys are the same at both ends. */
 export interface RevisionGap {
   readonly last: number
-  /** Its only change is a marker: see {@link isMarkerKey}. */
+  /** Its only change is a marker: see {@link isMarker}. */
   readonly next: number
   /** The log entry that raised the revision, or 0 if the gap comes from a backup. */
   readonly index: number
@@ -21,8 +22,8 @@ export interface RevisionGap {
 }
 
 /** As in etcd, a change of the empty key carries a raised revision into snapshots. */
-export function isMarkerKey(key: Uint8Array): boolean {
-  return key.length === 0
+export function isMarker({ keyBytes }: KeyValue): boolean {
+  return keyBytes === 0
 }
 
 export class RevisionGaps {

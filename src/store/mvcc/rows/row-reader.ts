@@ -6,7 +6,7 @@ import { rowsWithPrefix } from './rows.js'
  * Rows per read, by priority. 256 rows take about 0.5 ms; smaller chunks would make background
  * scans queue more often.
  */
-const chunkRows = { start: 1024, read: 64, background: 256 }
+const chunkRows = { start: 1024, read: 256, background: 256 }
 
 /** Reads a range in chunks, prefetching the next while the caller processes the current one. */
 export async function* readRows(

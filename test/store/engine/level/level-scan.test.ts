@@ -93,7 +93,7 @@ describe('a scan of LevelDB', () => {
     await engine.close()
   })
 
-  test('reads at most 64 rows at a time, interleaved with other scans', async () => {
+  test('reads at most 256 rows at a time, interleaved with other scans', async () => {
     const reads = new RecordedReads()
     const engine = await openFilled(reads, 1000)
     const view = engine.view()
@@ -112,7 +112,7 @@ describe('a scan of LevelDB', () => {
       }),
     )
     expect(counts).toEqual([1000, 1000, 1000, 50])
-    expect(Math.max(...reads.chunkSizes)).toBe(64)
+    expect(Math.max(...reads.chunkSizes)).toBe(256)
     expect(reads.mostSteps).toBe(1)
     expect(finished[0]).toBe(3)
     view.close()
