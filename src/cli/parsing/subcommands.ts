@@ -32,7 +32,7 @@ const recover = {
   summary: 'Recover a cluster that has lost its quorum, its data or its addresses',
   details:
     'On each machine in turn, run this command and then start the member. It compares the local ' +
-    'data, the peers and the backup, and asks before it acts. Old data is set aside, never deleted.\n\n' +
+    'data, the peers and the backup, and asks before it acts. It sets old data aside, and deletes none.\n\n' +
     "Give it the member's --config-file, or the member's flags and variables.",
   flags: [
     flag(
