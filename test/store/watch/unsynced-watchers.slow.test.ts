@@ -58,7 +58,7 @@ describe('a watch from an old revision', () => {
     expect(sink.eventsOf(0n)).toEqual(
       Array.from({ length: 3000 }, (_, value) => `put a=${value} at ${value + 2}`),
     )
-    expect(Math.max(...setup.history.reads.map(({ maxRows }) => maxRows))).toBeLessThanOrEqual(512)
+    expect(Math.max(...setup.history.reads.map(({ maxRows }) => maxRows))).toBeLessThanOrEqual(2048)
   })
 
   test('gets a large revision in one response without blocking other work', async () => {

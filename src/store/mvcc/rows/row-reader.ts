@@ -7,6 +7,8 @@ import { rowsWithPrefix } from './rows.js'
  * scans queue more often.
  */
 const chunkRows = { start: 1024, read: 256, background: 256 }
+/** A client's read often stops after a few rows, so its chunks start small and double. */
+const firstReadRows = 64
 
 /** Reads a range in chunks, prefetching the next while the caller processes the current one. */
 export async function* readRows(
@@ -14,11 +16,14 @@ export async function* readRows(
   range: RowRange,
 ): AsyncGenerator<readonly Row[], void> {
   const scan = view.scan(range)
-  const limit = chunkRows[range.priority ?? 'read']
+  const { priority = 'read' } = range
+  const maxRows = chunkRows[priority]
+  let limit = priority === 'read' ? firstReadRows : maxRows
   try {
     for (let ahead = readAhead(scan, limit); ;) {
       const rows = await ahead
       if (rows.length === 0) return
+      limit = Math.min(2 * limit, maxRows)
       ahead = readAhead(scan, limit)
       yield rows
     }
