@@ -18,6 +18,7 @@ import {
 } from '../metadata/metadata-schema.js'
 import type { QuorumlessPartitions } from '../placement/quorumless-partitions.js'
 import { within } from '../within.js'
+import { AbsentBrokers } from './absent-brokers.js'
 import { logConditions } from './condition-log.js'
 import { HealthLog, type HealthSummary } from './health-log.js'
 import { heldReplica, Impairments, removedReplica } from './impairments.js'
@@ -67,6 +68,7 @@ export class HealthMonitor {
   readonly #job: Job
   readonly #log: HealthLog
   readonly #wanted: WantedReplicas
+  readonly #absent: AbsentBrokers
   #rounds = 0
   #summary: { readonly inputs: string; readonly value: Summary } | undefined
 
@@ -77,6 +79,7 @@ export class HealthMonitor {
     this.#stopLogging = logConditions(options)
     this.#log = new HealthLog(options.logger)
     this.#wanted = new WantedReplicas(options.metadata)
+    this.#absent = new AbsentBrokers(options)
     this.#job = new Job('polling the health of brokers', {
       clock: options.clock,
       run: (closing) => this.#pollAll(closing),
@@ -90,7 +93,8 @@ export class HealthMonitor {
     const removed = [...metadata.brokers].filter((id) => store.wasRemoved(id))
     const up = new Set([...metadata.online.keys()].filter(reaches))
     const digests = [...this.#reports].map(([id, { digest }]) => `${id}:${digest}`)
-    const inputs = `${metadata.revision} ${[...up]} ${removed} ${digests} ${this.#voters}`
+    const absent = [...metadata.brokers].filter((id) => this.#absent.has(id))
+    const inputs = `${metadata.revision} ${[...up]} ${absent} ${removed} ${digests} ${this.#voters}`
     if (this.#summary?.inputs !== inputs) this.#summary = { inputs, value: this.#summarize(up) }
     return this.#summary.value
   }
@@ -103,8 +107,8 @@ export class HealthMonitor {
     const partitions = topic.partitions.map((each) => {
       const hosts = new Map([...each.replicas, ...each.movingTo].map((it) => [it.brokerId, it]))
       const isUp = (id: bigint) => hosts.get(id)?.isOnline === true && this.#options.reaches(id)
-      const impaired = this.#impaired(groupIdOf(topic.topicId, each.partition), [...hosts.keys()])
-      if (stored) impaired.push(...this.#removed(stored, each.partition, impaired))
+      const reported = this.#impaired(groupIdOf(topic.topicId, each.partition), [...hosts.keys()])
+      const impaired = stored ? this.#judge(stored, each.partition, reported) : reported
       const replicas = each.replicas.map(({ brokerId }) => brokerId)
       const wanted = stored ? this.#wanted.of(stored, each.partition, voters) : 0
       const health = assess({ replicas, leaderId: each.leaderId, impaired, wanted }, isUp)
@@ -157,7 +161,7 @@ export class HealthMonitor {
   /** The partition's impaired replicas, according to the latest reports. */
   impairedIn(topic: TopicMetadata, partition: number): ImpairedReplica[] {
     const reported = this.#impaired(groupIdOf(topic.id, partition), hostsOf(topic, partition))
-    return [...reported, ...this.#removed(topic, partition, reported)]
+    return this.#judge(topic, partition, reported)
   }
 
   /** Whether the broker is reachable and has not reported its replica as impaired. */
@@ -178,7 +182,7 @@ export class HealthMonitor {
     )
     const groups = responses.flatMap((response) => response?.groups ?? [])
     const reported = groups.flatMap(({ replica }) => replica ?? [])
-    return [...reported, ...this.#removed(topic, partition, reported)].filter(isLost)
+    return this.#judge(topic, partition, reported).filter(isLost)
   }
 
   /** Polls these brokers without waiting for the next round. */
@@ -202,6 +206,7 @@ export class HealthMonitor {
   #pollAll(closing: CancelSignal): void {
     const { metadata } = this.#options
     if (++this.#rounds % roundsPerScan === 0) this.local.scan()
+    this.#absent.sample(metadata.brokers)
     this.#log.sample(this.summary())
     for (const id of this.#reports.keys()) if (!metadata.brokers.has(id)) this.#reports.delete(id)
     if (metadata.topics.size === 0) return
@@ -250,6 +255,17 @@ export class HealthMonitor {
       if (replica !== undefined) impaired.push(replica)
     }
     return impaired
+  }
+
+  /** Adds what the brokers cannot report about their own replicas. */
+  #judge(
+    topic: TopicMetadata,
+    partition: number,
+    reported: readonly ImpairedReplica[],
+  ): ImpairedReplica[] {
+    const all = [...reported, ...this.#removed(topic, partition, reported)]
+    if (!all.some(isLost) || !this.#absent.mayRestore(topic, partition, all)) return all
+    return all.map((each) => (isLost(each) ? { ...each, condition: 'rebuilding' } : each))
   }
 
   /**

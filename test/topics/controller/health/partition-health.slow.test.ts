@@ -133,3 +133,58 @@ test.for([
     await topic.clock.until(() => topic.at(2n).counts.unhealthy().underReplicated === 0)
   },
 )
+
+/** Member 2 is intact, member 3 is down, and the replicas on `damaged` have given up waiting for it. */
+async function withBrokerDown(damaged: readonly bigint[]): Promise<SimulatedTopic> {
+  const topic = await SimulatedTopic.withReplicas(3)
+  await topic.append('first')
+  await topic.clock.until(() => topic.hosts.every((id) => topic.status(id)?.endOffset === 1))
+  topic.crash(3n, false)
+  for (const id of damaged) {
+    topic.crash(id, false)
+    topic.disk(id).erase(partitionsDirectory)
+    topic.start(id)
+  }
+  await topic.clock.advance(30_000)
+  expect(topic.status(1n)?.condition).toBe('lost')
+  return topic
+}
+
+const acceptLoss = (topic: SimulatedTopic) =>
+  topic.clock.complete(topic.at(2n).topics.acceptLoss({ name: 'orders', partition: 0 }, {}))
+
+test('a partition whose rebuild waits for a broker is offline, and never lost', async () => {
+  const topic = await withBrokerDown([1n])
+  const waiting = { lost: 0, offline: 1, underReplicated: 1, rebuilding: 1 }
+  expect(topic.running.map(({ counts }) => counts.unhealthy())).toEqual([waiting, waiting])
+  const describing = topic
+    .at(2n)
+    .topics.describe(DescribeTopicRequest.create({ name: 'orders' }), {})
+  expect((await topic.clock.complete(describing)).topic?.partitions).toMatchObject([
+    { isOffline: true, impaired: [{ brokerId: 1n, condition: 'rebuilding' }] },
+  ])
+  await expect(topic.read(2n)).rejects.toMatchObject({ code: 'partition-leaderless' })
+  await expect(acceptLoss(topic)).rejects.toThrow('start its brokers that are down, or remove them')
+
+  // The broker is reachable before its replica responds.
+  topic.network(topic.groupId).isolate(3n)
+  await topic.startAll()
+  const reading = topic.read(2n)
+  topic.clock.schedule(1500, () => topic.heal())
+  expect(await reading).toEqual(['first'])
+  await topic.clock.until(() => topic.at(2n).counts.unhealthy().underReplicated === 0)
+})
+
+test('a partition is lost once the broker that its rebuild waits for is removed', async () => {
+  const topic = await withBrokerDown([1n])
+  await topic.clock.complete(topic.at(2n).store.cluster.removeMember({ id: 3n }))
+  await expect(topic.read(2n)).rejects.toMatchObject({ code: 'partition-data-lost' })
+  await acceptLoss(topic)
+  expect(await topic.read(2n)).toEqual(['first'])
+})
+
+test('a partition with a damaged majority is lost although a broker is down', async () => {
+  const topic = await withBrokerDown([1n, 2n])
+  expect(topic.at(2n).counts.unhealthy().lost).toBe(1)
+  await expect(topic.read(2n)).rejects.toThrow('first try to start m3')
+})

@@ -189,3 +189,13 @@ test('a forced start that was interrupted can be repeated', async () => {
   await topic.clock.advance(5_000)
   expect(await topic.read(2n)).toEqual(['one'])
 })
+
+test('one removed and one damaged replica of three are a loss, although the last is down', async () => {
+  const topic = await withMembers(7, 3)
+  for (const id of [1n, 3n]) topic.crash(id, true)
+  await lose(topic, [2n], 5n)
+  topic.disk(1n).erase(partitionsDirectory)
+  await start(topic, 1n)
+  await topic.clock.advance(30_000)
+  await expect(topic.read(5n)).rejects.toMatchObject(lost)
+})
