@@ -37,6 +37,8 @@ async function buildUnlessCached(commit: string): Promise<string> {
     await mkdir(checkout)
     await run(projectRoot, 'git', 'archive', '--output', archive, commit)
     await run(checkout, 'tar', '-xf', archive)
+    // Early builds run Node with the flags of their shebang line, and V8 has dropped this one.
+    await run(checkout, 'sed', '-i', '1s/ --interrupt-budget=[0-9]*//', 'src/main.ts')
     await run(checkout, 'npm', 'ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund')
     // In releases with a `prepare` script, `npm ci` has built already.
     if (!existsSync(join(checkout, 'dist', 'main.js'))) await run(checkout, 'npm', 'run', 'build')
