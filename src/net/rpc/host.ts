@@ -299,7 +299,7 @@ export class RunningCalls implements CallRegistry {
   }
 
   abortStreams(): void {
-    for (const call of this.#calls) if (call instanceof StreamCall) abort(call)
+    for (const call of this.#calls) if (call.isOpenEnded) abort(call)
   }
 
   abortAll(): void {

@@ -134,7 +134,8 @@ export class Http2Call implements CallTransport, StreamListener {
   #messagePrefix(length: number): Buffer {
     if (!this.#headersSent) {
       this.#headersSent = true
-      this.#body?.finish()
+      // The handler of a server stream still uses its request after the first response.
+      if (this.#headers.route.method.kind !== 'server-stream') this.#body?.finish()
       this.#stream.respond(responseHeaders, false)
     }
     const { prefixBuffer } = this.#settings

@@ -15,6 +15,8 @@ export interface MethodDescriptor<Request, Response> {
   readonly response: Codec<Response>
   /** If unset, only the host's message size limit applies. */
   readonly limits?: RequestLimits
+  /** A stream that finishes as soon as a unary call would, and so gets the grace period of a shutdown. */
+  readonly isBrief?: true
   /** Splits the encoding of a large unary response between its fields. */
   segment?(request: Request, response: Response, parts: readonly Buffer[]): SegmentedMessage
   /** Encodes a streamed response in buffers that other streams may send too. Each has whole fields. */

@@ -44,6 +44,8 @@ export abstract class ServerCall
   timing: RequestTiming | undefined = undefined
   receivedBytes = 0
   sentBytes = 0
+  /** Whether it may run indefinitely, so that a shutdown does not wait for it. */
+  abstract readonly isOpenEnded: boolean
   protected readonly registry: CallRegistry
   protected readonly transport: CallTransport
   protected readonly counts: CallCounts

@@ -62,6 +62,14 @@ export class StreamCall extends ServerCall implements ResponseSink<unknown> {
     this.#requests.end()
   }
 
+  get isOpenEnded(): boolean {
+    return this.#route.method.isBrief !== true
+  }
+
+  watchUploads(): (() => boolean) | undefined {
+    return this.#route.method.limits?.watchUploads?.(this)
+  }
+
   send(response: unknown): boolean {
     if (this.statusSent || this.aborted) return true
     const { transport } = this

@@ -49,6 +49,10 @@ export class UnaryCall extends ServerCall {
     this.#end({ code: statusCodes.internal, message })
   }
 
+  get isOpenEnded(): boolean {
+    return false
+  }
+
   watchUploads(): (() => boolean) | undefined {
     return this.#route.method.limits?.watchUploads?.(this)
   }

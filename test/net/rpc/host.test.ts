@@ -176,6 +176,25 @@ describe.each(hostKinds)('the %s host', (kind) => {
       expect(await collected).toMatchObject({ message: 'etcdserver: server stopped' })
     })
 
+    test('lets a brief stream finish', async () => {
+      const started = deferred()
+      const release = deferred()
+      const method = { ...textMethod('Talk', 'server-stream'), isBrief: true as const }
+      running = await serve(kind, [
+        stream(method, async (_requests, sink) => {
+          started.resolve()
+          await release.promise
+          sink.send('in time')
+        }),
+      ])
+      const collected = collect(running.client.stream('/test.Text/Talk').end('a'))
+      await started.promise
+      const closed = running.host.close({ graceMs: 20_000 })
+      release.resolve()
+      expect(await collected).toMatchObject({ status: 0, responses: ['in time'] })
+      await closed
+    })
+
     test("sends a streaming call's status even if the handler ignores the error", async () => {
       const started = deferred()
       running = await serve(kind, [

@@ -37,7 +37,7 @@ export function topicsRoutes(topics: Topics): Route[] {
     storeRoute(service.acceptDataLoss, (request, options) => topics.acceptLoss(request, options)),
     storeRoute(service.exportRecords, (request, options) => topics.exportRecords(request, options)),
     unary(service.append, (request, context) => topics.append(request, appendOptions(context))),
-    stream(service.appendMany, async (requests, sink, context) => {
+    stream({ ...service.appendMany, isBrief: true }, async (requests, sink, context) => {
       for await (const request of requests) {
         return sendResults(await topics.appendMany(request, appendOptions(context)), sink)
       }

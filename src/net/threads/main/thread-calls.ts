@@ -49,7 +49,7 @@ export class ThreadCalls {
     )
     this.#transports.add(transport)
     transport.call.start()
-    if (this.isDraining && method.kind !== 'unary') {
+    if (this.isDraining && transport.call.isOpenEnded) {
       transport.call.abort(new MetastoreError('server-stopped'))
     }
   }

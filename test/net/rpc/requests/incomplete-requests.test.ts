@@ -2,10 +2,10 @@ import { connect } from 'node:http2'
 import { buffer } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
-import { unary } from '../../../../src/net/rpc/method.js'
+import { stream, unary } from '../../../../src/net/rpc/method.js'
 import { data, resetStream } from '../../../support/frames.js'
 import { newHost, newHostOnThisThread } from '../../../support/hosts.js'
-import { framed, textMethod } from '../../../support/test-service.js'
+import { deferred, framed, textMethod } from '../../../support/test-service.js'
 import { bodyOpener, tinyBodyBudget } from '../../../support/tiny-body-budget.js'
 import { FrameCaller } from '../frame-caller.js'
 
@@ -17,6 +17,7 @@ async function setUp(create = newHost) {
   const { budget, clock } = tinyBodyBudget(20_000)
   const limits = {
     openBody: bodyOpener(budget, 'a'),
+    watchUploads: ({ peer }) => budget.watchUploads(peer),
     anonymousBytes: 4096,
     maxElements: 10,
     tooManyElements: () => new MetastoreError('request-too-large'),
@@ -25,8 +26,18 @@ async function setUp(create = newHost) {
     clientOf: () => 'a',
   }
   const route = unary({ ...textMethod('Ask', 'unary'), limits }, (text) => String(text.length))
+  const [responded, release] = [deferred<boolean>(), deferred()]
+  const list = stream(
+    { ...textMethod('List', 'server-stream'), limits },
+    async (requests, sink, context) => {
+      for await (const _ of requests) break
+      sink.send('first')
+      responded.resolve(context.watchUploads?.() !== undefined)
+      await release.promise
+    },
+  )
   const options = {
-    routes: [route],
+    routes: [route, list],
     errorToStatus: (thrown: unknown) => ({ code: 2, message: String(thrown) }),
     maxReceiveBytes: 100_000,
     maxConcurrentStreams: 10,
@@ -46,7 +57,7 @@ async function setUp(create = newHost) {
   const id = first.begin(ask)
   first.client.send(data(id, head))
   await expect.poll(() => budget.usedBytes).toBe(message.length)
-  return { budget, clock, first, second, id, port }
+  return { budget, clock, first, second, id, port, responded, release }
 }
 
 test('a large request waits for a stalled one, a small one does not, and all succeed', async () => {
@@ -74,6 +85,18 @@ test('messages larger than the window and the budget pass one by one', async () 
     return buffer(session.request(headers).end(framed('x'.repeat(90_000))))
   }
   expect(await Promise.all(Array.from({ length: 8 }, call))).toEqual(Array(8).fill(framed('90000')))
+  await expect.poll(() => budget.usedBytes).toBe(0)
+})
+
+test('a server stream holds the memory of its request until it ends, and can watch uploads', async () => {
+  const { budget, first, second, id, responded, release } = await setUp()
+  first.client.send(resetStream(id))
+  const list = second.begin('/test.Text/List')
+  second.client.send(data(list, head), data(list, tail, true))
+  expect(await responded.promise).toBe(true)
+  expect(budget.usedBytes).toBeGreaterThanOrEqual(15_000)
+  release.resolve()
+  expect(await second.ending(list)).toMatchObject({ code: 0, messages: ['first'] })
   await expect.poll(() => budget.usedBytes).toBe(0)
 })
 
