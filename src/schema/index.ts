@@ -1,4 +1,3 @@
 // Importing this file loads Ajv. A server's main thread imports only `worker-checker.ts`.
 
-export { inlineChecker } from './inline-checker.js'
 export { bundleSchemaFile, compileSchemaFile } from './schema-file.js'

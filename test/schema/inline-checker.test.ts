@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { inlineChecker } from '../../src/schema/index.js'
+import { inlineChecker } from '../../src/schema/inline-checker.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { checkOf } from './checks.js'
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { inlineChecker } from '../../src/schema/index.js'
+import { inlineChecker } from '../../src/schema/inline-checker.js'
 import { KeptSettings } from '../../src/schema/kept-settings.js'
 import { readTree } from '../../src/schema/settings-tree.js'
 import { cases } from '../support/effort.js'

@@ -1,7 +1,8 @@
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
-import { bundleSchemaFile, compileSchemaFile, inlineChecker } from '../../src/schema/index.js'
+import { bundleSchemaFile, compileSchemaFile } from '../../src/schema/index.js'
+import { inlineChecker } from '../../src/schema/inline-checker.js'
 import { checkOf } from './checks.js'
 
 const $schema = 'http://json-schema.org/draft-07/schema#'

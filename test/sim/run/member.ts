@@ -2,7 +2,7 @@ import { hasCode, MetastoreError, messageOf } from '../../../src/base/errors/err
 import { initialMemberId } from '../../../src/base/ids.js'
 import type { RaftNode } from '../../../src/consensus/driver/index.js'
 import type { MemberTuning } from '../../../src/member/environment.js'
-import { inlineChecker } from '../../../src/schema/index.js'
+import { inlineChecker } from '../../../src/schema/inline-checker.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
 import type { Release } from '../../../src/store/mvcc/index.js'
 import type { Bound } from '../../support/bound-store.js'

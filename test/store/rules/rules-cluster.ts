@@ -5,7 +5,7 @@ import type {
   SchemaChecker,
   SchemaRecheck,
 } from '../../../src/domain/rules/schema-checker.js'
-import { inlineChecker } from '../../../src/schema/index.js'
+import { inlineChecker } from '../../../src/schema/inline-checker.js'
 import { BcryptPasswords } from '../../../src/store/index.js'
 import { PermissionType, PrefixQuota, type PrefixSchema } from '../../../src/wire/index.js'
 import { bytes } from '../../support/requests.js'
