@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks'
 import { escapeControls } from '../../base/encoding/quoting.js'
 import type { Instance } from '../../client/rollout/state/survey.js'
-import { type Bytes, excerpt } from '../base/bytes.js'
+import type { Bytes } from '../base/bytes.js'
 import { useMediaQuery } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { KeyName } from '../base/key-name.js'
 import { linkToKey } from '../base/route.js'
 import { VirtualRows } from '../base/virtual-rows.js'
 import { RevealButton } from '../diff/secrets.js'
@@ -12,8 +13,6 @@ import type { Rows } from '../keys/key-tree.js'
 import { InstanceLine } from './instances.js'
 import { ValueLine } from './value-line.js'
 import type { LoadedValue, VisibleValues } from './visible-values.js'
-
-const maxNameBytes = 300
 
 // biome-ignore-start lint/a11y/useSemanticElements: the rows of a table element cannot be virtualized
 // biome-ignore-start lint/a11y/useFocusableInteractive: only the rows of a grid are interactive
@@ -58,7 +57,12 @@ export function FolderTable({ folder, rows, values, instances, onSeen }: FolderT
           const instance = instances.get(entry.name)
           return (
             <div class="folder-row" role="row" aria-rowindex={index + 2}>
-              <KeyCell name={entry.name} folder={folder} isLeased={value?.isLeased} />
+              <KeyCell
+                name={entry.name}
+                neighbors={[rows[index - 1]?.entry.name, rows[index + 1]?.entry.name]}
+                folder={folder}
+                isLeased={value?.isLeased}
+              />
               {instance === undefined ? (
                 <ValueCell value={value} isRevealed={value === revealed} onReveal={setRevealed} />
               ) : (
@@ -77,17 +81,17 @@ export function FolderTable({ folder, rows, values, instances, onSeen }: FolderT
 
 interface KeyCellProps {
   readonly name: Bytes
+  readonly neighbors: readonly (Bytes | undefined)[]
   readonly folder: Bytes
   readonly isLeased: boolean | undefined
 }
 
-function KeyCell({ name, folder, isLeased }: KeyCellProps) {
-  const rest = name.slice(folder.lastIndexOf('/') + 1) || name
-  const title = excerpt(rest, maxNameBytes)
+function KeyCell({ name, neighbors, folder, isLeased }: KeyCellProps) {
+  const restOf = (key: Bytes) => key.slice(folder.lastIndexOf('/') + 1) || key
   return (
     <span role="cell">
-      <a class="mono clipped" href={linkToKey(name)} title={title}>
-        {title}
+      <a class="mono clipped" href={linkToKey(name)}>
+        <KeyName name={restOf(name)} neighbors={neighbors.map((key) => key && restOf(key))} />
       </a>
       {isLeased && <Icon name="leases" />}
     </span>

@@ -1,9 +1,12 @@
 import { maskSecrets } from '../../domain/keys/secrets.js'
-import { type Bytes, excerpt, shown } from '../base/bytes.js'
+import { type Bytes, bytesOf, excerpt, shown } from '../base/bytes.js'
+import { findMatch, type SearchTerm } from '../base/match.js'
 
 const maxShownBytes = 200
+/** Shown before a match. */
+const leadCharacters = 10
 
-/** The start of a value, on one line. */
+/** The start of a value, or the part that matches a search, on one line. */
 export interface ValuePreview {
   readonly text: string
   /** Replaces `text` until it is revealed. Undefined if `text` has no secret. */
@@ -12,11 +15,11 @@ export interface ValuePreview {
   readonly fullBytes: number | undefined
 }
 
-export function previewOf(key: Bytes, value: Bytes): ValuePreview {
+export function previewOf(key: Bytes, value: Bytes, term?: SearchTerm): ValuePreview {
   // Masks before it shortens, because what follows a secret can be what identifies it.
   const masked = maskSecrets(key, value)
-  const text = lineOf(value)
-  const maskedText = masked === undefined ? text : lineOf(masked)
+  const text = lineOf(value, term)
+  const maskedText = masked === undefined ? text : lineOf(masked, term)
   return {
     text,
     masked: maskedText === text ? undefined : maskedText,
@@ -24,6 +27,13 @@ export function previewOf(key: Bytes, value: Bytes): ValuePreview {
   }
 }
 
-function lineOf(value: Bytes): string {
-  return excerpt(value, maxShownBytes, (bytes) => shown(bytes.replace(/[\t\r\n][ \t\r\n]*/g, ' ')))
+function lineOf(value: Bytes, term: SearchTerm | undefined): string {
+  const line = term === undefined ? '' : shownOnOneLine(value)
+  const start = (findMatch(line, term)?.start ?? 0) - leadCharacters
+  if (start <= leadCharacters) return excerpt(value, maxShownBytes, shownOnOneLine)
+  return `…${excerpt(bytesOf(line.slice(start, start + maxShownBytes + 1)), maxShownBytes)}`
+}
+
+function shownOnOneLine(bytes: Bytes): string {
+  return shown(bytes.replace(/[\t\r\n][ \t\r\n]*/g, ' '))
 }

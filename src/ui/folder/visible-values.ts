@@ -2,6 +2,7 @@ import { useEffect, useMemo } from 'preact/hooks'
 import { isRecordKey } from '../../domain/keys/client-keys.js'
 import { type Bytes, toBase64 } from '../base/bytes.js'
 import { useRedraw, useSurroundings } from '../base/hooks.js'
+import type { SearchTerm } from '../base/match.js'
 import type { Server } from '../base/server.js'
 import type { RevisionInfo } from '../history/revision-info.js'
 import { readKey } from '../keys/key-store.js'
@@ -27,15 +28,17 @@ export interface LoadedValue {
 export class VisibleValues {
   readonly #server: Server
   readonly #onChange: () => void
+  readonly #term: SearchTerm | undefined
   readonly #loaded = new Map<Bytes, LoadedValue>()
   #visible: readonly Entry[] = []
   #isLoading = false
   #hasReports = false
   #error: Error | undefined
 
-  constructor(server: Server, onChange: () => void) {
+  constructor(server: Server, onChange: () => void, term?: SearchTerm) {
     this.#server = server
     this.#onChange = onChange
+    this.#term = term
   }
 
   /** Why the last read failed. The next {@link show} tries again. */
@@ -84,7 +87,7 @@ export class VisibleValues {
       const { value, modRevision, lease } = await readKey(this.#server, name)
       const isLeased = lease !== '0'
       this.#hasReports ||= isRecordKey(name) || (isLeased && isReport(value))
-      const preview = modRevision === '0' ? undefined : previewOf(name, value)
+      const preview = modRevision === '0' ? undefined : previewOf(name, value, this.#term)
       return { name, listedAt, modRevision, preview, isLeased }
     }
     const [values, { infos = [] }] = await Promise.all([
@@ -108,10 +111,17 @@ export class VisibleValues {
 /** The first and last visible row. */
 export type Seen = readonly [first: number, last: number]
 
-export function useVisibleValues(rows: Rows, [first, last]: Seen): VisibleValues {
+export function useVisibleValues(
+  rows: Rows,
+  [first, last]: Seen,
+  term?: SearchTerm,
+): VisibleValues {
   const { server, status } = useSurroundings()
   const redraw = useRedraw()
-  const values = useMemo(() => new VisibleValues(server, redraw), [server])
+  const values = useMemo(
+    () => new VisibleValues(server, redraw, term),
+    [server, term?.text, term?.matchesCase],
+  )
   // Each poll brings a new status, and so repeats a read that failed.
   useEffect(() => {
     const visible = Array.from({ length: last - first + 1 }, (_, at) => rows[first + at]?.entry)

@@ -84,7 +84,8 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
   }, [search])
   const { rows, isRunning, position } = search
   const [seen, setSeen] = useState<Seen>([0, -1])
-  const values = useVisibleValues(rows, seen)
+  const term = { text, matchesCase }
+  const values = useVisibleValues(rows, seen, term)
   if (error !== undefined && rows.length === 0) {
     return <LoadError error={error} onChoose={onChoose} />
   }
@@ -117,7 +118,8 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
         selected={selected}
         siblingsOf={() => (position === undefined ? rows.length : undefined)}
         onToggle={() => {}}
-        renderValue={({ entry }) => <ValueLine value={values.get(entry.name)} />}
+        term={term}
+        renderValue={({ entry }) => <ValueLine value={values.get(entry.name)} term={term} />}
         onSeen={(first, last) => {
           setSeen([first, last])
           if (last >= 0 && last === rows.length - 1 && !search.isStopped) run()

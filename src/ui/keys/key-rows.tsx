@@ -1,9 +1,11 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { type Bytes, shown } from '../base/bytes.js'
+import type { Bytes } from '../base/bytes.js'
 import { asFolderLink } from '../base/folder-link.js'
 import { formatCount } from '../base/format.js'
 import { Icon } from '../base/icon.js'
+import { KeyName } from '../base/key-name.js'
+import type { SearchTerm } from '../base/match.js'
 import { linkToKey } from '../base/route.js'
 import { listMoves, type Moves, VirtualRows } from '../base/virtual-rows.js'
 import { isSelected, type Row, type Rows, type Selection } from './key-tree.js'
@@ -15,6 +17,8 @@ export interface KeyRowsProps {
   readonly revealed?: number | undefined
   /** The number of sibling rows, if known. */
   readonly siblingsOf: (row: Row) => number | undefined
+  /** Highlighted in the names. */
+  readonly term?: SearchTerm
   /** Adds a second line to each row. */
   readonly renderValue?: (row: Row) => ComponentChildren
   /** Opens or closes a folder. */
@@ -55,6 +59,15 @@ export function KeyRows(props: KeyRowsProps) {
           <KeyRow
             id={`row-${index}`}
             row={row}
+            name={
+              <KeyName
+                name={nameOf(row)}
+                neighbors={[rows[index - 1], rows[index + 1]].map((other) =>
+                  other?.depth === row.depth ? nameOf(other) : undefined,
+                )}
+                term={props.term}
+              />
+            }
             siblings={siblingsOf(row)}
             isActive={index === active}
             isSelected={isSelected(row.entry, selected)}
@@ -69,6 +82,10 @@ export function KeyRows(props: KeyRowsProps) {
       }}
     />
   )
+}
+
+function nameOf({ entry, parent, depth }: Row): Bytes {
+  return depth === 0 ? entry.name : entry.name.slice(parent.length)
 }
 
 /** How far to search for the active row after rows shift. */
@@ -121,6 +138,7 @@ function treeMoves(options: TreeMovesOptions): Moves {
 interface KeyRowProps {
   readonly id: string
   readonly row: Row
+  readonly name: ComponentChildren
   readonly siblings: number | undefined
   readonly isActive: boolean
   readonly isSelected: boolean
@@ -130,8 +148,8 @@ interface KeyRowProps {
 }
 
 function KeyRow(props: KeyRowProps) {
-  const { id, row, siblings, isActive, isSelected, value, onClick, onToggle } = props
-  const { entry, parent, depth, position, isOpen } = row
+  const { id, row, name, siblings, isActive, isSelected, value, onClick, onToggle } = props
+  const { entry, depth, position, isOpen } = row
   const isFolder = entry.count > 0
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the tree around it has the focus, and takes the keys
@@ -155,7 +173,7 @@ function KeyRow(props: KeyRowProps) {
       ) : (
         <Icon name="key" />
       )}
-      <span class="name">{shown(depth === 0 ? entry.name : entry.name.slice(parent.length))}</span>
+      <span class="name">{name}</span>
       {isFolder && <span class="count">{formatCount(entry.count)}</span>}
       {entry.hasLease && <Icon name="leases" />}
       {value && <span class="found-value">{value}</span>}
