@@ -1,4 +1,5 @@
-import { useCallback, useEffect, useMemo, useState } from 'preact/hooks'
+import { useCallback, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { Banner, describeOutage } from './banner.js'
 import { shown } from './base/bytes.js'
 import { useConfirmation } from './base/confirmation.js'
 import { useKeptFocus } from './base/focus.js'
@@ -6,7 +7,6 @@ import { type Surroundings, SurroundingsContext } from './base/hooks.js'
 import { Icon } from './base/icon.js'
 import { type Route, useRoute } from './base/route.js'
 import { CallError } from './base/server.js'
-import { mayLeave } from './base/unsaved.js'
 import { BlockedAddress } from './blocked-address.js'
 import { LinkedRevision } from './changes/linked-revision.js'
 import { RecentChanges } from './changes/recent-changes.js'
@@ -18,15 +18,38 @@ import { Overview } from './overview/overview.js'
 import { type Said, Toast } from './toast.js'
 import { Top } from './top/top.js'
 import { Topics } from './topics/topics.js'
-import { useSession } from './use-session.js'
+import { type Session, useSession } from './use-session.js'
 import { LogIn } from './users/log-in.js'
 import { Users } from './users/users.js'
 
 export function App() {
+  const session = useSession()
+  const { userChanges } = session
+  const isLocal = isLoopback(location.hostname)
+  const [mayEdit, setMayEdit] = useState(isLocal)
+  // The next user does not inherit editing, and a login never turns it on.
+  useLayoutEffect(() => setMayEdit((last) => last && isLocal), [userChanges])
+  return (
+    <Workspace
+      key={userChanges}
+      session={session}
+      mayEdit={mayEdit}
+      onToggleEditing={() => setMayEdit(!mayEdit)}
+    />
+  )
+}
+
+interface WorkspaceProps {
+  readonly session: Session
+  readonly mayEdit: boolean
+  readonly onToggleEditing: () => void
+}
+
+/** Holds all state that belongs to one user. */
+function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
   const [samples] = useState(() => new Samples())
-  const [isUnlocked, setIsUnlocked] = useState(() => isLoopback(location.hostname))
   const [said, setSaid] = useState<Said>()
-  const { server, status, identity, error, needsLogIn, onCredentialsChanged } = useSession()
+  const { server, status, identity, error, needsLogIn = false } = session
   const { loggedInAs } = server
   const certificateName = loggedInAs === undefined ? identity?.user : undefined
   const [wantsLogIn, setWantsLogIn] = useState(false)
@@ -45,11 +68,10 @@ export function App() {
   const tell = useCallback<Surroundings['tell']>((text, undo) => setSaid({ text, undo }), [])
   const { confirm, dialog } = useConfirmation()
   const revision = status?.header.revision ?? '0'
-  // The server enforces write permissions.
-  const mayEdit = isUnlocked || loggedInAs !== undefined
+  const isConnected = error === undefined && !needsLogIn
   const surroundings = useMemo(
-    () => ({ server, status, revision, mayEdit, tell, confirm }),
-    [server, status, revision, mayEdit, tell, confirm],
+    () => ({ server, status, isConnected, revision, mayEdit, tell, confirm }),
+    [server, status, isConnected, revision, mayEdit, tell, confirm],
   )
   return (
     <SurroundingsContext.Provider value={surroundings}>
@@ -57,23 +79,13 @@ export function App() {
         Skip to content
       </button>
       <Head current={current}>
-        {loggedInAs === undefined ? (
-          <LockButton isUnlocked={isUnlocked} onClick={() => setIsUnlocked(!isUnlocked)} />
-        ) : (
-          <LogOutButton
-            user={loggedInAs}
-            onClick={() => {
-              if (!mayLeave()) return
-              server.logOut()
-              onCredentialsChanged()
-            }}
-          />
-        )}
+        <LockButton isUnlocked={mayEdit} onClick={onToggleEditing} />
+        {loggedInAs !== undefined && <Account user={loggedInAs} onLogOut={session.logOut} />}
       </Head>
-      {showsPage && (
+      {missingSetting === undefined && (
         <Banner
-          error={error}
-          certificateName={certificateName}
+          outage={describeOutage(session)}
+          certificateName={showsLogIn ? undefined : certificateName}
           isUser={server.user !== undefined}
           onLogIn={() => setWantsLogIn(true)}
         />
@@ -82,15 +94,13 @@ export function App() {
         {missingSetting !== undefined && <BlockedAddress setting={missingSetting} />}
         {showsLogIn && (
           <LogIn
-            server={server}
-            onDone={() => {
-              setWantsLogIn(false)
-              onCredentialsChanged()
-            }}
+            expiredUser={loggedInAs}
+            logIn={session.logIn}
+            onDone={() => setWantsLogIn(false)}
             onCancel={needsLogIn ? undefined : () => setWantsLogIn(false)}
           />
         )}
-        {/* Keep the view mounted so that drafts survive a new login. */}
+        {/* Keep the view mounted so that drafts survive a new login of the same user. */}
         {status !== undefined && (
           <div class="page" hidden={!showsPage}>
             <Page route={route} samples={samples} />
@@ -100,32 +110,6 @@ export function App() {
       {dialog}
       <Toast said={said} onGone={() => setSaid(undefined)} />
     </SurroundingsContext.Provider>
-  )
-}
-
-interface BannerProps {
-  readonly error: Error | undefined
-  readonly certificateName: string | undefined
-  /** Whether the certificate names a user. */
-  readonly isUser: boolean
-  readonly onLogIn: () => void
-}
-
-function Banner({ error, certificateName, isUser, onLogIn }: BannerProps) {
-  if (error !== undefined) {
-    return <p class="problem" role="alert">{`Connection problem: ${error.message}. Retrying…`}</p>
-  }
-  if (certificateName === undefined) return null
-  return (
-    <aside class="certificate" aria-label="Identity">
-      <p>
-        Your certificate identifies you as <strong>{certificateName}</strong>
-        {isUser ? '.' : ' (not a user).'}
-      </p>
-      <button type="button" onClick={onLogIn}>
-        Log in
-      </button>
-    </aside>
   )
 }
 
@@ -163,12 +147,14 @@ function LockButton({ isUnlocked, onClick }: { readonly isUnlocked: boolean; onC
   )
 }
 
-function LogOutButton({ user, onClick }: { readonly user: string; onClick(): void }) {
+function Account({ user, onLogOut }: { readonly user: string; onLogOut(): void }) {
   return (
-    <button type="button" class="lock" title={`Log out ${user}`} onClick={onClick}>
-      <Icon name="users" />
-      Log out
-    </button>
+    <div class="account">
+      <bdi title={`Logged in as ${user}`}>{user}</bdi>
+      <button type="button" onClick={onLogOut}>
+        Log out
+      </button>
+    </div>
   )
 }
 

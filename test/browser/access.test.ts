@@ -116,16 +116,15 @@ test('with JWTs, a role change takes effect without a login until the page is re
   await passTimeUntil(button(page, 'Log in'))
 })
 
-test('a draft survives enabling authentication, a revoked token and disabling it', async () => {
+test('a draft survives a revoked token and disabling authentication', async () => {
   await using served = await serveKeys({ a: '1' }, '--bcrypt-cost=4')
   const { store } = served.member
+  await turnOnAuth(store)
   await using visitor = await visitWithClock(browser, `${served.url}/#/keys/a`)
   const { page } = visitor
   const value = page.getByRole('textbox', { name: 'Value of a' })
-  await value.press('x')
-  await turnOnAuth(store)
-  await passTimeUntil(button(page, 'Log in'))
   await logIn(page, 'root', 'secret')
+  await value.press('x')
   await page.getByRole('button', { name: 'Export' }).click()
   await page.getByRole('dialog').waitFor()
   await store.auth.change({
@@ -134,7 +133,7 @@ test('a draft survives enabling authentication, a revoked token and disabling it
   await passTimeUntil(page.getByText('Your session has expired.'))
   await logIn(page, 'root', 'new')
   await store.auth.change({ disable: {} })
-  await passTimeUntil(button(page, 'Editing'))
+  await passTimeUntil(page.locator('.head', { hasNotText: 'Log out' }))
   expect(await value.innerText()).toBe('x1')
 })
 

@@ -72,7 +72,9 @@ test('keeps the newest records at the byte limit, and names a partition that fai
       : route.continue(),
   )
   await page.getByText('large').click()
-  await page.getByRole('heading', { name: 'Partition 1 the cluster has no leader' }).waitFor()
+  await page
+    .getByRole('heading', { name: 'Partition 1 no quorum: the cluster has no leader' })
+    .waitFor()
   await page.getByText('latest 2 of 4 records').waitFor()
   const rows = await page.locator('.records li').allTextContents()
   expect(rows.map((row) => row.slice(0, 4))).toEqual(['3ddd', '2ccc'])

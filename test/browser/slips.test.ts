@@ -73,7 +73,7 @@ test('changes to access need a confirmation that no slip gives', async () => {
   await page.getByLabel('Password').fill('secret')
   await page.keyboard.press('Enter')
   await check('Disable authentication', 'auth/disable')
-  await button(page, 'Editing').waitFor()
+  await button(page, 'Log out').waitFor({ state: 'detached' })
 
   await button(page, 'Edit user ann').click()
   const root = page.getByRole('checkbox', { name: 'root' })

@@ -1,14 +1,16 @@
 import { createContext } from 'preact'
 import { useCallback, useContext, useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Confirm } from './confirmation.js'
-import type { Status } from './messages.js'
-import type { Server } from './server.js'
+import { hasLeader, type Status } from './messages.js'
+import { CallError, type Server } from './server.js'
 
 /** Context shared by all components. */
 export interface Surroundings {
   readonly server: Server
   /** The latest member status. */
   readonly status: Status | undefined
+  /** Whether the member still responds, so that `status` is current. */
+  readonly isConnected: boolean
   readonly revision: string
   /** Whether editing controls are shown. */
   readonly mayEdit: boolean
@@ -26,7 +28,7 @@ export function useSurroundings(): Surroundings {
 }
 
 export interface Loaded<T> {
-  /** The latest result, kept while reloading. */
+  /** The latest result. It is kept while reloading, and out of date after a temporary error. */
   readonly value: T | undefined
   readonly error: Error | undefined
   readonly reload: () => void
@@ -34,9 +36,17 @@ export interface Loaded<T> {
   readonly replace: (value: T) => void
 }
 
+const firstRetryMs = 1000
+const maxRetryMs = 30_000
+
+function isTemporary(error: unknown): boolean {
+  return error instanceof CallError && error.isTemporary
+}
+
 /**
  * Reloads whenever `causes` change, and drops the load in progress. A new `revision` lets that load
- * finish first, because on a slow link to a busy store none would otherwise.
+ * finish first, because on a slow link to a busy store none would otherwise. After a temporary
+ * error, it retries once the member is available. Any other error discards the value.
  */
 export function useLoaded<T>(
   load: () => Promise<T>,
@@ -47,7 +57,9 @@ export function useLoaded<T>(
     value: undefined,
     error: undefined,
   })
+  const { status, isConnected } = useSurroundings()
   const [round, setRound] = useState(0)
+  const retries = useRef(0)
   const cancel = useRef(() => {})
   const latest = useRef({ revision, isDone: false })
   useEffect(() => {
@@ -60,7 +72,7 @@ export function useLoaded<T>(
     }
     load().then(
       (value) => finish({ value, error: undefined }),
-      (error) => finish(({ value }) => ({ value, error })),
+      (error) => finish(({ value }) => ({ value: isTemporary(error) ? value : undefined, error })),
     )
     cancel.current = () => {
       isWanted = false
@@ -71,6 +83,16 @@ export function useLoaded<T>(
   useEffect(() => {
     if (latest.current.isDone && latest.current.revision !== revision) reload()
   }, [revision, state, reload])
+  const isAvailable = isConnected && hasLeader(status)
+  useEffect(() => {
+    if (!isAvailable || !isTemporary(state.error)) {
+      retries.current = 0
+      return undefined
+    }
+    const retry = () => latest.current.isDone && reload()
+    const timer = setTimeout(retry, Math.min(firstRetryMs * 2 ** retries.current++, maxRetryMs))
+    return () => clearTimeout(timer)
+  }, [state, isAvailable, reload])
   const replace = (value: T) => {
     cancel.current()
     setState({ value, error: undefined })

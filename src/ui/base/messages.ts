@@ -40,6 +40,10 @@ export interface Status {
   readonly isLearner?: boolean
 }
 
+export function hasLeader(status: Status | undefined): boolean {
+  return (status?.leader ?? '0') !== '0'
+}
+
 export interface Member {
   readonly ID: string
   readonly name?: string

@@ -19,9 +19,9 @@ const plainWords: Readonly<Record<string, string>> = {
   'requested lease not found': 'the lease expired or was revoked',
   'corrupt cluster': 'members have inconsistent data, so writes are rejected',
   'too many requests': 'the server is overloaded; try again later',
-  'no leader': 'the cluster has no leader',
-  'leader changed': 'the leader changed; try again',
-  'request timed out': 'the request timed out; check whether the change was applied',
+  'no leader': 'no quorum: the cluster has no leader',
+  'leader changed': 'the leader changed',
+  'request timed out': 'the request timed out (no quorum, or an overloaded cluster)',
 }
 
 export function inPlainWords(message: string): string {

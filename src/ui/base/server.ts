@@ -1,5 +1,11 @@
 import { bytesOf, textOf } from './bytes.js'
+import { type Reply, send } from './connection.js'
 import { inPlainWords } from './plain-words.js'
+import { isWrite } from './writes.js'
+
+/** No response, DeadlineExceeded and Unavailable. A write may have been applied despite them. */
+const inconclusiveCodes = new Set([0, 4, 14])
+const unknownOutcome = '; the outcome is unknown, so check whether the change was applied'
 
 /** A failed request. */
 export class CallError extends Error {
@@ -7,18 +13,22 @@ export class CallError extends Error {
   readonly code: number
   /** Whether credentials are missing or expired. */
   readonly needsLogIn: boolean
-  /** Whether the token is a JWT from before the last change to a user or role. */
-  readonly isStaleToken: boolean
   /** The flag and value that would make the server accept this page's address. */
   readonly missingSetting: string | undefined
 
-  constructor(code: number, message: string) {
-    super(inPlainWords(message))
+  constructor(code: number, message: string, isOfWrite = false) {
+    super(inPlainWords(message) + (isOfWrite && inconclusiveCodes.has(code) ? unknownOutcome : ''))
     this.code = code
-    this.isStaleToken = message === 'etcdserver: revision of auth store is old'
     this.needsLogIn =
-      code === 16 || this.isStaleToken || message === 'etcdserver: user name is empty'
+      code === 16 ||
+      message === 'etcdserver: revision of auth store is old' ||
+      message === 'etcdserver: user name is empty'
     this.missingSetting = /^requests from origin .*; use (--.*) to allow them$/.exec(message)?.[1]
+  }
+
+  /** Whether the error says nothing about the data, and the same request can succeed later. */
+  get isTemporary(): boolean {
+    return inconclusiveCodes.has(this.code) || this.code === 8 || this.needsLogIn
   }
 
   get isForbidden(): boolean {
@@ -36,6 +46,10 @@ export class CallError extends Error {
   }
 }
 
+export function noResponse(isOfWrite = false): CallError {
+  return new CallError(0, 'the server is not responding', isOfWrite)
+}
+
 /** The response of Admin.WhoAmI. */
 export interface Identity {
   readonly auth_enabled?: boolean
@@ -48,7 +62,7 @@ const tokenName = 'metastore.token'
 const userName = 'metastore.user'
 const maxReasonBytes = 1024
 
-/** Kept in memory only, to replace a stale JWT. Root would otherwise log in after each role edit. */
+/** Kept in memory only, to replace a token that expired, or a JWT from before a role edit. */
 let login: { readonly name: string; readonly password: string } | undefined
 let renewal: Promise<void> | undefined
 
@@ -56,15 +70,18 @@ let renewal: Promise<void> | undefined
 export class Server {
   /** The user that the server recognizes, by a token or a client certificate. */
   readonly user: string | undefined
+  readonly #end: AbortSignal
   #reason = ''
 
-  constructor(user?: string) {
+  /** `end` cancels all requests, so that none is sent with the next user's token. */
+  constructor(user: string | undefined, end: AbortSignal) {
     this.user = user
+    this.#end = end
   }
 
   /** Returns a client whose writes are recorded with `reason`. */
   withReason(reason: string): Server {
-    const server = new Server(this.user)
+    const server = new Server(this.user, this.#end)
     server.#reason = reason
     return server
   }
@@ -88,7 +105,7 @@ export class Server {
     try {
       return await this.#post(path, request, signal)
     } catch (error) {
-      if (!(error instanceof CallError && error.isStaleToken)) throw error
+      if (!(error instanceof CallError && error.needsLogIn)) throw error
       if (token === sessionStorage.getItem(tokenName)) {
         renewal ??= this.#renewToken().finally(() => {
           renewal = undefined
@@ -108,26 +125,33 @@ export class Server {
       const { token } = await this.#post<{ token: string }>('auth/authenticate', used)
       if (login === used) sessionStorage.setItem(tokenName, token)
     } catch (error) {
+      // Being unable to ask is no reason to show the login form.
+      if ((error as CallError).isTemporary) throw error
       // InvalidArgument: the password has changed, or the user is gone.
       if (login === used && (error as CallError).code === 3) login = undefined
     }
   }
 
   async #post<Response>(path: string, request: object, signal?: AbortSignal): Promise<Response> {
-    const response = await this.#fetch(`v3/${path}`, {
-      method: 'POST',
-      body: JSON.stringify(request),
-      signal: signal ?? null,
-    })
-    const result = await response.json().catch(() => {
-      throw new CallError(0, `the server returned a non-JSON response (HTTP ${response.status})`)
-    })
-    if (response.ok) return result
-    throw new CallError(result.code ?? 2, result.message ?? '')
+    const options = { method: 'POST', body: JSON.stringify(request) }
+    const reply = await this.#send(`v3/${path}`, options, signal)
+    const isOfWrite = isWrite(path, request)
+    if (reply === undefined) throw noResponse(isOfWrite)
+    let result: Response & { code?: number; message?: string }
+    try {
+      result = JSON.parse(reply.body)
+    } catch {
+      const message = `the server returned a non-JSON response (HTTP ${reply.status})`
+      throw new CallError(0, message, isOfWrite)
+    }
+    if (reply.status === 200) return result
+    throw new CallError(result.code ?? 2, result.message ?? '', isOfWrite)
   }
 
   async metrics(): Promise<string> {
-    return (await this.#fetch('metrics', {})).text()
+    const reply = await this.#send('metrics', {})
+    if (reply === undefined) throw noResponse()
+    return reply.body
   }
 
   async logIn(name: string, password: string): Promise<void> {
@@ -143,16 +167,12 @@ export class Server {
     sessionStorage.removeItem(userName)
   }
 
-  async #fetch(path: string, options: RequestInit): Promise<Response> {
+  #send(path: string, options: RequestInit, signal?: AbortSignal): Promise<Reply | undefined> {
     const token = sessionStorage.getItem(tokenName)
     const headers: Record<string, string> = {}
     if (token !== null) headers.authorization = token
     if (this.#reason !== '') headers['grpc-metadata-metastore-reason'] = encodeReason(this.#reason)
-    try {
-      return await fetch(path, { ...options, headers })
-    } catch {
-      throw new CallError(0, 'the server is not responding')
-    }
+    return send(path, { ...options, headers }, [this.#end, signal])
   }
 }
 

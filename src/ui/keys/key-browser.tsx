@@ -9,6 +9,7 @@ import { KeyRows } from './key-rows.js'
 import { KeySearch } from './key-search.js'
 import { KeyTree, type Row, type Selection } from './key-tree.js'
 import { LoadError } from './load-error.js'
+import { ReadFailure } from './read-failure.js'
 
 export type Layout = 'tree' | 'list'
 
@@ -50,14 +51,17 @@ export function KeyBrowser({ text, layout, selected, onChoose }: ListingProps) {
     else listing.open(entry.name).catch(() => {})
   }
   return (
-    <KeyRows
-      rows={rows}
-      selected={selected}
-      siblingsOf={(row) => listing.siblingsOf(row)}
-      revealed={revealed}
-      onToggle={toggle}
-      onSeen={(first, last) => listing.see(first, last).catch(() => {})}
-    />
+    <>
+      {error !== undefined && <ReadFailure error={error} isStale />}
+      <KeyRows
+        rows={rows}
+        selected={selected}
+        siblingsOf={(row) => listing.siblingsOf(row)}
+        revealed={revealed}
+        onToggle={toggle}
+        onSeen={(first, last) => listing.see(first, last).catch(() => {})}
+      />
+    </>
   )
 }
 
@@ -65,7 +69,7 @@ const matchCaseName = 'metastore.match-case'
 
 /** Incremental search results. The search scans all values, so it can be stopped. */
 export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
-  const { server } = useSurroundings()
+  const { server, revision } = useSurroundings()
   const redraw = useRedraw()
   const [error, setError] = useState<Error>()
   // Stored, because each search term mounts this component again.
@@ -85,6 +89,7 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
   const { rows, isRunning, position } = search
   const [seen, setSeen] = useState<Seen>([0, -1])
   const term = { text, matchesCase }
+  const refreshed = useLoaded(() => search.refresh(...seen), [search], `${revision} ${seen}`)
   const values = useVisibleValues(rows, seen, term)
   if (error !== undefined && rows.length === 0) {
     return <LoadError error={error} onChoose={onChoose} />
@@ -113,6 +118,7 @@ export function FoundKeys({ text, selected, onChoose }: KeyBrowserProps) {
           <p class="quiet mono">{`at ${shown(position)}`}</p>
         )}
       </div>
+      {refreshed.error !== undefined && <ReadFailure error={refreshed.error} isStale />}
       <KeyRows
         rows={rows}
         selected={selected}

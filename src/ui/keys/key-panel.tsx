@@ -1,4 +1,4 @@
-import { useMemo } from 'preact/hooks'
+import { useMemo, useRef } from 'preact/hooks'
 import { maskSecrets } from '../../domain/keys/secrets.js'
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatBytes, formatCount, formatId } from '../base/format.js'
@@ -14,6 +14,7 @@ import { KeyHistory } from './key-history.js'
 import { absent, deleteKey, readKey, type Version, writeKey } from './key-store.js'
 import { Value } from './key-value.js'
 import { PanelTitle } from './panel-title.js'
+import { ReadFailure } from './read-failure.js'
 
 export interface KeyPanelProps {
   readonly name: Bytes
@@ -29,6 +30,10 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
     reload,
     replace,
   } = useLoaded(() => readKey(server, name), [server, name], revision)
+  // A draft outlives the loss of a permission, which may be granted again.
+  const lastRead = useRef(latest)
+  lastRead.current = latest ?? lastRead.current
+  const showsValue = latest !== undefined && !showsHistory
   const reason = useReason()
   const followers = useFollowers({ name, isFolder: false })
   return (
@@ -47,7 +52,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
           <DeleteButton name={name} latest={latest} reason={reason} onDone={reload} />
         )}
       </header>
-      {error !== undefined && latest === undefined && <p class="hint">{error.message}</p>}
+      {error !== undefined && <ReadFailure error={error} isStale={latest !== undefined} />}
       {latest !== undefined && (
         <>
           <Facts name={name} latest={latest} />
@@ -55,17 +60,19 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
           {showsHistory && (
             <KeyHistory name={name} latest={latest} reason={reason} onRolledBack={reload} />
           )}
-          {/* Keep the draft while the history is shown. */}
-          <div hidden={showsHistory}>
-            <Value
-              name={name}
-              latest={latest}
-              reason={reason}
-              isInView={!showsHistory}
-              onWritten={(saved) => (saved === undefined ? reload() : replace(saved))}
-            />
-          </div>
         </>
+      )}
+      {/* Keep the draft while it is not shown. */}
+      {lastRead.current !== undefined && (
+        <div hidden={!showsValue}>
+          <Value
+            name={name}
+            latest={lastRead.current}
+            reason={reason}
+            isInView={showsValue}
+            onWritten={(saved) => (saved === undefined ? reload() : replace(saved))}
+          />
+        </div>
       )}
     </section>
   )

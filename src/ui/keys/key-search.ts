@@ -1,12 +1,14 @@
 import { type SearchRange, searchRangesOf } from '../../domain/keys/search-ranges.js'
 import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
-import type { KeyValue } from '../base/messages.js'
+import type { KeyValue, RangeResponse } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
 import { readReadable } from '../users/user-store.js'
 import { keyRow, type Row } from './key-tree.js'
 
 /** The search pauses after this many results until the user scrolls. */
 const pageSize = 200
+/** The default of --max-txn-ops, and more rows than a screen shows. */
+const maxRefreshedRows = 128
 
 /** Searches keys and values incrementally, one cursor step per request. */
 export class KeySearch {
@@ -72,6 +74,26 @@ export class KeySearch {
     this.#isStopped = true
     this.#call?.abort()
     this.#call = undefined
+  }
+
+  /**
+   * Updates the rows in view without searching again. A row stays even if it no longer matches, and
+   * has revision 0 while its key is deleted.
+   */
+  async refresh(first: number, last: number): Promise<void> {
+    const visible = this.#rows.slice(first, Math.min(last + 1, first + maxRefreshedRows))
+    if (visible.length === 0) return
+    const keys = visible.map(({ entry }) => toBase64(entry.name))
+    const success = keys.map((key) => ({ request_range: { key, keys_only: true } }))
+    const { responses } = await this.#server.call<{
+      responses: { response_range: RangeResponse }[]
+    }>('kv/txn', { success })
+    const current = keys.map((key, at) => {
+      const deleted = { key, create_revision: '0', mod_revision: '0', version: '0' }
+      return keyRow(responses[at]?.response_range.kvs?.[0] ?? deleted, first + at)
+    })
+    this.#rows = this.#rows.toSpliced(first, current.length, ...current)
+    this.#onChange()
   }
 
   /** After the first denied request, limits the search to what the user may read. */

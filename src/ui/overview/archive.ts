@@ -1,4 +1,5 @@
 import { type ArchiveSummary, summarizeArchive } from '../../domain/problems/archive-summary.js'
+import { hasLeader } from '../base/messages.js'
 import { type KnownMember, nameOf } from './members.js'
 
 /** Returns undefined if continuous backup is off. */
@@ -8,7 +9,7 @@ export function archiveOf(members: readonly KnownMember[]): ArchiveSummary | und
     if (archive === undefined) return []
     return {
       name: nameOf(member),
-      hasLeader: (status?.leader ?? '0') !== '0',
+      hasLeader: hasLeader(status),
       writing: archive.writing ?? false,
       failing: archive.failing ?? false,
       appliedIndex: Number(status?.raftAppliedIndex ?? 0),

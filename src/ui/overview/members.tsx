@@ -10,6 +10,7 @@ import type {
   MemberStatus,
   Status,
 } from '../base/messages.js'
+import { noResponse } from '../base/server.js'
 
 const askIntervalMs = 5000
 /** Lag below this is normal and not shown. */
@@ -22,20 +23,20 @@ export interface KnownMember extends Member {
 }
 
 export interface Cluster {
-  /** Sorted by name. */
+  /** Sorted by name. Empty while this member does not respond. */
   readonly members: readonly KnownMember[]
   /** Undefined before the first poll, and an error if the last one failed. */
   readonly problems: readonly Problem[] | Error | undefined
 }
 
 export function useCluster(): Cluster {
-  const { server, status } = useSurroundings()
-  const { value: members = [] } = useLoaded(async () => {
+  const { server, status, isConnected } = useSurroundings()
+  const { value: members = [], reload } = useLoaded(async () => {
     const response = await server.call<{ members?: Member[] }>('cluster/member/list')
     // Without a login, --anonymous-client-urls lists members that have no ID.
     const identified = (response.members ?? []).filter(({ ID }) => ID !== undefined)
     return identified.toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1))
-  }, [server, status?.leader, status === undefined])
+  }, [server, status?.leader])
   const [responses, setResponses] = useState<readonly MemberStatus[]>([])
   const [problems, setProblems] = useState<Cluster['problems']>()
   useRepeated(async () => {
@@ -46,7 +47,10 @@ export function useCluster(): Cluster {
     } catch (error) {
       setProblems(error as Error)
     }
+    // A change of membership has no revision.
+    reload()
   }, askIntervalMs)
+  if (!isConnected) return { members: [], problems: noResponse() }
   const known = members.map((member) => ({
     ...member,
     response: responses.find(({ member_id }) => member_id === member.ID),

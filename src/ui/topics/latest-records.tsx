@@ -63,7 +63,10 @@ export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
 function RecordList({ round, ...query }: RecordQuery & { readonly round: number }) {
   const { server } = useSurroundings()
   const { partition, sharedBy } = query
-  const { value, error } = useLoaded(() => readLatestRecords(server, query), [sharedBy, round])
+  const { value, error } = useLoaded(
+    () => readLatestRecords(server, query),
+    [server, sharedBy, round],
+  )
   const { records = [], total = 0 } = value ?? {}
   const counted = formatCounted(total, 'record')
   const summary = records.length < total ? `latest ${records.length} of ${counted}` : counted

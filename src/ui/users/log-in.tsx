@@ -1,27 +1,27 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { Server } from '../base/server.js'
-import { mayLeave } from '../base/unsaved.js'
+import type { Session } from '../use-session.js'
 
 export interface LogInProps {
-  readonly server: Server
+  /** The user whose token is no longer accepted, if any. */
+  readonly expiredUser: string | undefined
+  readonly logIn: Session['logIn']
   readonly onDone: () => void
   /** Undefined if the user cannot continue without logging in. */
   readonly onCancel: (() => void) | undefined
 }
 
-export function LogIn({ server, onDone, onCancel }: LogInProps) {
+export function LogIn({ expiredUser, logIn, onDone, onCancel }: LogInProps) {
   useEffect(() => {
     // A modal dialog of the hidden view would make this form inert.
     for (const dialog of document.querySelectorAll('dialog')) dialog.close()
   }, [])
-  const [name, setName] = useState(server.loggedInAs ?? '')
+  const [name, setName] = useState(expiredUser ?? '')
   const [password, setPassword] = useState('')
   const [problem, setProblem] = useState<string>()
-  const logIn = async () => {
-    if (server.user !== undefined && name !== server.user && !mayLeave()) return
+  const submit = async () => {
+    setProblem(undefined)
     try {
-      await server.logIn(name, password)
-      onDone()
+      if (await logIn(name, password)) onDone()
     } catch (error) {
       setProblem((error as Error).message)
     }
@@ -31,11 +31,11 @@ export function LogIn({ server, onDone, onCancel }: LogInProps) {
       class="card log-in"
       onSubmit={(event) => {
         event.preventDefault()
-        logIn()
+        submit()
       }}
     >
       <h1>Log in</h1>
-      {server.loggedInAs !== undefined && <p class="quiet">Your session has expired.</p>}
+      {expiredUser !== undefined && <p class="quiet">Your session has expired.</p>}
       <label>
         User
         <input
