@@ -204,8 +204,11 @@ describe('a leased key', () => {
     await button('Undo').click()
     await button('Delete').click()
     await link('History').click()
-    const recreate = page.getByRole('button', { name: 'Re-create key' })
-    await recreate.click()
+    const recreate = async () => {
+      await button('Re-create key…').click()
+      await button('Roll back 1 key').click()
+    }
+    await recreate()
     await button('Delete').waitFor()
     expect((await stored())?.lease).toBe(lease)
     await button('Delete').click()
@@ -213,7 +216,7 @@ describe('a leased key', () => {
     await served.member.store.leaseRevoke({ id: lease })
     await button('Undo').click()
     await page.getByText('Undo failed: the lease expired').waitFor()
-    await recreate.click()
+    await recreate()
     await page.getByText(/(?<!Undo) failed: the lease expired/).waitFor()
     expect(await stored()).toBeUndefined()
   })

@@ -130,7 +130,10 @@ describe.each(Object.entries(slips))('%s', (_, slip) => {
     await once('Undo', version(6))
     await page.getByRole('link', { name: 'History' }).click()
     await page.getByRole('button', { name: 'Created · revision 2' }).click()
-    await once('Roll back to this value', version(7))
+    await button(page, 'Roll back to this value…').click()
+    await once('Roll back 1 key', version(7))
+    // A repeated Enter can open the dialog again.
+    await page.reload()
 
     await button(page, 'Roll back…').click()
     await page.getByLabel('Folder or prefix').clear()

@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { type Bytes, bytesOf } from './bytes.js'
 import { mayLeave } from './unsaved.js'
 
@@ -11,11 +11,14 @@ export interface Route {
 /** The state of history entries that were shown, which tells the back button from a link. */
 const visited = 'visited'
 
+/** The fragment of the current view. It differs from the URL's while a navigation is reverted. */
+let shown = ''
+
 /** Follows the URL fragment, unless the user chooses to stay with an unsaved draft. */
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
   useLayoutEffect(() => {
-    let shown = location.hash
+    shown = location.hash
     let isReverting = false
     history.replaceState(visited, '')
     // A fragment change cannot be canceled, only reverted.
@@ -40,8 +43,35 @@ export function useRoute(): Route {
   return parseRoute(hash)
 }
 
+/** A view's state in the fragment's query, where Back and a reload find it. Empty if absent. */
+export function useQueryParameter(name: string): [value: string, set: (value: string) => void] {
+  const read = () => splitQuery(location.hash).query.get(name) ?? ''
+  const [value, setValue] = useState(read)
+  useEffect(() => {
+    const follow = () => setValue(read())
+    follow()
+    addEventListener('hashchange', follow)
+    return () => removeEventListener('hashchange', follow)
+  }, [name])
+  const set = (next: string) => {
+    setValue(next)
+    const { path, query } = splitQuery(location.hash)
+    if (next === '') query.delete(name)
+    else query.set(name, next)
+    history.replaceState(visited, '', query.size === 0 ? path : `${path}?${query}`)
+    shown = location.hash
+  }
+  return [value, set]
+}
+
+/** Only Changes and a key's history have a query. Elsewhere, a typed `?` is part of the key. */
+function splitQuery(hash: string): { path: string; query: URLSearchParams } {
+  const [, path = hash, query] = /^(#\/(?:changes|history)[^?]*)\?(\w+=.*)$/.exec(hash) ?? []
+  return { path, query: new URLSearchParams(query) }
+}
+
 function parseRoute(hash: string): Route {
-  const [, page = '', key] = /^#\/([^/]*)(?:\/(.*))?$/.exec(hash) ?? []
+  const [, page = '', key] = /^#\/([^/]*)(?:\/(.*))?$/.exec(splitQuery(hash).path) ?? []
   return { page, key: key === undefined ? undefined : unescapeBytes(key) }
 }
 
@@ -52,6 +82,11 @@ export function linkToKey(key: Bytes, page = 'keys'): string {
     (unit) => `%${unit.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`,
   )
   return `#/${page}/${escaped}`
+}
+
+/** Returns the link to a key's history, with its change in `revision` selected. */
+export function linkToChange(key: Bytes, revision: string): string {
+  return `${linkToKey(key, 'history')}?revision=${revision}`
 }
 
 /** Returns the link to one revision in Changes. */

@@ -1,6 +1,6 @@
-import { useState } from 'preact/hooks'
 import { bytesOf } from '../base/bytes.js'
 import { useSettled } from '../base/hooks.js'
+import { useQueryParameter } from '../base/route.js'
 import { describeNoMatch, FilterFields, useChangeFilter } from '../history/change-filter.js'
 import { CheckField } from '../history/check-field.js'
 import { TextField } from '../history/text-field.js'
@@ -8,11 +8,16 @@ import { useChanges } from '../keys/use-changes.js'
 import { RevisionList } from './revision-list.js'
 import { readVisibleChanges } from './visible-changes.js'
 
+function useQueryFlag(name: string): [isSet: boolean, set: (isSet: boolean) => void] {
+  const [value, set] = useQueryParameter(name)
+  return [value === 'true', (isSet) => set(isSet ? 'true' : '')]
+}
+
 /** Recent changes across all keys, grouped by revision. */
 export function RecentChanges() {
-  const [isDeleted, setIsDeleted] = useState(false)
-  const [showsLeased, setShowsLeased] = useState(false)
-  const [typedFolder, setTypedFolder] = useState('')
+  const [isDeleted, setIsDeleted] = useQueryFlag('deleted')
+  const [showsLeased, setShowsLeased] = useQueryFlag('leased')
+  const [typedFolder, setTypedFolder] = useQueryParameter('folder')
   const folder = bytesOf(useSettled(typedFolder))
   const filter = useChangeFilter()
   const request = { ...filter.request, deletions_only: isDeleted, skip_leased: !showsLeased }

@@ -1,11 +1,12 @@
 import { type Bytes, shown } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
-import { linkToKey } from '../base/route.js'
+import { linkToChange } from '../base/route.js'
 import { Authorship } from '../history/authorship.js'
 import { folderOf, useRollback } from '../history/use-rollback.js'
 import { describeChange } from '../keys/key-history.js'
 import type { Change } from '../keys/key-store.js'
+import { readRevisionKeys } from './visible-changes.js'
 
 export interface RevisionListProps {
   readonly changes: readonly Change[]
@@ -15,7 +16,16 @@ export interface RevisionListProps {
 
 /** Changes grouped by revision, each with its actions. */
 export function RevisionList({ changes, folder }: RevisionListProps) {
+  const { server, tell } = useSurroundings()
   const rollback = useRollback()
+  const openRollback = (revision: string, listed: readonly Change[]) => {
+    if (folder !== '') return rollback.open(folder, revision)
+    // The list omits the end of a large revision, and whatever a filter hides.
+    return readRevisionKeys(server, revision).then(
+      (keys) => rollback.open(folderOf([...listed.map(({ key }) => key), ...keys]), revision),
+      ({ message }: Error) => tell(`Cannot roll back: ${message}.`),
+    )
+  }
   return (
     <>
       {changes.length > 0 && (
@@ -26,9 +36,7 @@ export function RevisionList({ changes, folder }: RevisionListProps) {
               revision={revision}
               changes={group}
               onUndo={() => rollback.openUndo(revision)}
-              onRollBack={() =>
-                rollback.open(folder || folderOf(group.map(({ key }) => key)), revision)
-              }
+              onRollBack={() => openRollback(revision, group)}
             />
           ))}
         </div>
@@ -80,7 +88,7 @@ function Revision({ revision, changes, onUndo, onRollBack }: RevisionProps) {
       <ol>
         {changes.map((change) => (
           <li key={change.key}>
-            <a href={linkToKey(change.key, 'history')}>
+            <a href={linkToChange(change.key, revision)}>
               <span class={change.put === undefined ? 'tag bad' : 'tag'}>
                 {describeChange(change)}
               </span>

@@ -1,4 +1,5 @@
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
+import type { KeyValue } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
 import { type Changes, readChanges } from '../keys/key-store.js'
 import { readReadable } from '../users/user-store.js'
@@ -42,17 +43,52 @@ export async function readVisibleChanges(
 }
 
 async function readPage(server: Server, folder: Bytes, request: ChangesRequest): Promise<Changes> {
-  const wanted = { key: folder, end: fromBase64(prefixRange(folder).range_end) }
-  const read = ({ key, end }: Range) => {
-    const range = { key: toBase64(key || '\0'), range_end: toBase64(end) }
-    return readChanges(server, { ...request, ...range, keys_only: true, limit: 100 })
+  const pages = await readPermitted(server, folder, (range) =>
+    readChanges(server, { ...request, ...range, keys_only: true, limit: 100 }),
+  )
+  return merged(pages)
+}
+
+/** Returns all readable keys that a revision changed, except leased keys and rollout records. */
+export async function readRevisionKeys(server: Server, revision: string): Promise<Bytes[]> {
+  const request = {
+    since_revision: Number(revision) - 1,
+    until_revision: revision,
+    skip_leased: true,
+    keys_only: true,
+    limit: 1000,
   }
+  const found = await readPermitted(server, '', async (range) => {
+    const keys: Bytes[] = []
+    for (let cursor = {}; ;) {
+      const { events, next_before, next_resume_at } = await server.call<{
+        events?: { kv: KeyValue }[]
+        next_before?: string
+        next_resume_at?: string
+      }>('metastore/history/list', { ...request, ...range, ...cursor })
+      for (const { kv } of events ?? []) keys.push(fromBase64(kv.key))
+      if (next_resume_at === undefined) return keys
+      cursor = { before: next_before, resume_at: next_resume_at }
+    }
+  })
+  return found.flat()
+}
+
+/** Calls `read` for the whole folder, or else for each part of it that the user can read. */
+async function readPermitted<Result>(
+  server: Server,
+  folder: Bytes,
+  read: (range: { key: string; range_end: string }) => Promise<Result>,
+): Promise<Result[]> {
+  const wanted = { key: folder, end: fromBase64(prefixRange(folder).range_end) }
+  const readRange = ({ key, end }: Range) =>
+    read({ key: toBase64(key || '\0'), range_end: toBase64(end) })
   try {
-    return await read(wanted)
+    return [await readRange(wanted)]
   } catch (error) {
     if (!(error instanceof CallError && error.isForbidden) || server.user === undefined) throw error
     const readable = await readReadable(server, server.user)
-    return merged(await Promise.all(readable.flatMap((range) => clip(range, wanted)).map(read)))
+    return Promise.all(readable.flatMap((range) => clip(range, wanted)).map(readRange))
   }
 }
 

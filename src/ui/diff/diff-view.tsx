@@ -1,11 +1,11 @@
 import { useId, useMemo, useState } from 'preact/hooks'
 import { type Bytes, excerpt, shown, shownLines, shownValue, textOf } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
+import { KeyName } from '../base/key-name.js'
 import { listMoves, VirtualRows } from '../base/virtual-rows.js'
-import { languageOf } from '../keys/format.js'
-import { LazyEditor } from '../keys/lazy-editor.js'
 import { type DiffValues, rowValues } from './row-values.js'
 import { SecretsBar, useSecrets } from './secrets.js'
+import { TextDiff } from './text-diff.js'
 
 export interface KeyDiff extends DiffValues {
   readonly key: Bytes
@@ -25,11 +25,10 @@ export interface DiffViewProps {
   /** Set for a comparison, whose rows are not changes. */
   readonly sides?: Sides
   readonly count: number
-  /** Called only for visible rows, so a large diff need not be converted up front. */
+  /** Called only for visible rows and their neighbors, so a large diff need not be converted up front. */
   readonly diffAt: (index: number) => KeyDiff | undefined
 }
 
-const rowBytes = 200
 const binaryBytes = 1024
 const sidesOfChange: Sides = { before: 'Current', after: 'New' }
 
@@ -39,6 +38,7 @@ export function DiffView({ label, sides, count, diffAt }: DiffViewProps) {
   const [chosen, setActive] = useState(-1)
   const active = Math.min(chosen, count - 1)
   const selected = active < 0 ? undefined : diffAt(active)
+  const keyAt = (index: number) => (index >= 0 && index < count ? diffAt(index)?.key : undefined)
   return (
     <div class="diff">
       {sides !== undefined && (
@@ -73,7 +73,9 @@ export function DiffView({ label, sides, count, diffAt }: DiffViewProps) {
               onClick={() => setActive(index)}
             >
               <span class={tag}>{kind}</span>
-              <span class="name">{excerpt(diff.key, rowBytes)}</span>
+              <span class="name">
+                <KeyName name={diff.key} neighbors={[index - 1, index + 1].map(keyAt)} />
+              </span>
               <RowValues diff={diff} />
             </div>
           )
@@ -136,11 +138,11 @@ function ValueDiff({ diff, sides }: { readonly diff: KeyDiff; readonly sides: Si
           {binary('added', after)}
         </>
       ) : (
-        <LazyEditor
+        <TextDiff
           label={`Diff of ${shown(key)}`}
-          text={shownLines(text)}
-          original={shownLines(original)}
-          language={languageOf(text || original)}
+          before={original}
+          after={text}
+          format={shownLines}
         />
       )}
     </section>

@@ -1,5 +1,6 @@
 import { maskDiff, type ValuePair } from '../../domain/keys/secrets.js'
-import { type Bytes, excerpt, shownValue } from '../base/bytes.js'
+import { type Bytes, excerpt, shownValue, textOf } from '../base/bytes.js'
+import { differOnlyInWhitespace, markWhitespace } from './whitespace.js'
 
 export interface DiffValues extends ValuePair {
   /** The same key in the other folder of a copy or comparison. Either name can mark a secret. */
@@ -17,10 +18,12 @@ export function rowValues(key: Bytes, values: DiffValues): ValuePair {
   // A part of a value may not parse, which would hide its secrets from the search.
   const { before, after } = maskDiff(key, values, values.counterpart) ?? values
   const skipped = before === undefined || after === undefined ? 0 : skippedBytes(before, after)
+  const isMarked = differOnlyInWhitespace(before && textOf(before), after && textOf(after))
   const line = (value: Bytes | undefined) => {
     if (value === undefined) return undefined
     if (value === '') return '(empty)'
-    const text = excerpt(value.slice(skipped), rowBytes, shownValue).replace(/\r\n?|\n/g, ' ↵ ')
+    const part = excerpt(value.slice(skipped), rowBytes, shownValue)
+    const text = isMarked ? markWhitespace(part) : part.replace(/\r\n?|\n/g, ' ↵ ')
     return skipped > 0 ? `…${text}` : text
   }
   return { before: line(before), after: line(after) }

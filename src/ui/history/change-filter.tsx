@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact'
-import { useMemo, useState } from 'preact/hooks'
-import { parsePointInTime } from '../../base/time/point-in-time.js'
+import { useMemo } from 'preact/hooks'
 import { useLoaded, useSettled, useSurroundings } from '../base/hooks.js'
+import { useQueryParameter } from '../base/route.js'
 import { TextField } from './text-field.js'
+import { parseBound } from './typed-time.js'
 
 interface Fields {
   readonly since: string
@@ -12,7 +13,7 @@ interface Fields {
 
 export interface ChangeFilter {
   readonly fields: Fields
-  readonly setFields: (fields: Fields) => void
+  readonly setters: Readonly<Record<keyof Fields, (value: string) => void>>
   /** The valid fields, as part of a history request. */
   readonly request: Readonly<Record<string, string | number>>
   readonly isActive: boolean
@@ -21,10 +22,13 @@ export interface ChangeFilter {
 
 /** A duration such as `15m` counts back from the last edit, so the list does not slide. */
 export function useChangeFilter(): ChangeFilter {
-  const [fields, setFields] = useState<Fields>({ since: '', until: '', author: '' })
+  const [since, setSince] = useQueryParameter('since')
+  const [until, setUntil] = useQueryParameter('until')
+  const [author, setAuthor] = useQueryParameter('author')
+  const fields = useMemo(() => ({ since, until, author }), [since, until, author])
   const settled = useSettled(fields)
   const parsed = useMemo(() => parseFields(settled, Date.now()), [settled])
-  return { ...parsed, fields, setFields }
+  return { ...parsed, fields, setters: { since: setSince, until: setUntil, author: setAuthor } }
 }
 
 function parseFields(fields: Fields, nowMs: number) {
@@ -34,7 +38,7 @@ function parseFields(fields: Fields, nowMs: number) {
   for (const bound of ['since', 'until'] as const) {
     if (fields[bound].trim() === '') continue
     try {
-      const point = parsePointInTime(fields[bound], nowMs)
+      const point = parseBound(bound, fields[bound], nowMs)
       if ('revision' in point) request[`${bound}_revision`] = point.revision
       else request[`${bound}_time_ms`] = point.timeMs
     } catch (error) {
@@ -68,14 +72,14 @@ export interface FilterFieldsProps {
 }
 
 export function FilterFields({ filter, children }: FilterFieldsProps) {
-  const { fields, setFields, problems } = filter
+  const { fields, setters, problems } = filter
   const gaps = useGaps(filter)
   const field = (name: keyof Fields, label: string, placeholder: string) => (
     <TextField
       label={label}
       placeholder={placeholder}
       value={fields[name]}
-      onChange={(value) => setFields({ ...fields, [name]: value })}
+      onChange={setters[name]}
     />
   )
   return (

@@ -1,5 +1,4 @@
 import { useMemo, useState } from 'preact/hooks'
-import { parsePointInTime } from '../../base/time/point-in-time.js'
 import { type Bytes, bytesOf, shown } from '../base/bytes.js'
 import { Dialog } from '../base/dialog.js'
 import { useSurroundings } from '../base/hooks.js'
@@ -15,19 +14,15 @@ import {
 } from './rollback-store.js'
 import {
   describeAction,
-  describeFailedUndo,
   describeOutcome,
   describePreview,
   describeRisks,
+  rollbackWords,
 } from './rollback-text.js'
 import { TextField } from './text-field.js'
+import { parseBound } from './typed-time.js'
+import { undoAtOnce } from './undo-store.js'
 import { usePreview } from './use-preview.js'
-
-const words = {
-  impossible: 'Cannot roll back',
-  running: 'Rolling back…',
-  failed: 'Rollback failed',
-}
 
 export interface RollbackDialogProps {
   readonly folder: Bytes
@@ -52,11 +47,14 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
   )
   const previewed = usePreview(request, loadPreview)
   const { preview } = previewed
+  // A rollback takes more keys than an undo, but fails if any key in its range has changed since.
   const revert = (undo: Rollback) =>
-    rollBack(server, undo).then(
-      () => tell('Rollback undone.'),
-      (error: Error) => tell(describeFailedUndo(undo, error)),
-    )
+    rollBack(server, undo)
+      .catch(() => undoAtOnce(server, Number(undo.seenRevision)))
+      .then(
+        () => tell('Rollback undone.'),
+        (error: Error) => tell(`Undo failed: ${error.message}.`),
+      )
   const apply = async (shownPreview: RollbackPreview, writer: Server) => {
     const seenRevision = isForced ? undefined : shownPreview.seenRevision
     const outcome = await rollBack(writer, { ...shownPreview, seenRevision })
@@ -67,7 +65,7 @@ export function RollbackDialog({ folder, point, onClose }: RollbackDialogProps) 
   return (
     <Dialog title="Roll back" onClose={onClose}>
       <PreviewForm
-        words={words}
+        words={rollbackWords}
         previewed={previewed}
         summary={preview === undefined ? waiting : describePreview(preview)}
         warnings={preview === undefined ? [] : describeRisks(preview)}
@@ -115,7 +113,7 @@ interface Choice {
 async function loadPreview(server: Server, choice: Choice, signal: AbortSignal) {
   const { scope, isAll, nowMs } = choice
   if (choice.point.trim() === '') return undefined
-  const point = parsePointInTime(choice.point, nowMs)
+  const point = parseBound('until', choice.point, nowMs)
   if (scope.isKey && scope.name === '') throw new Error('enter a key')
   if (scope.name === '' && !isAll) throw new Error('enter a folder, or select All keys')
   return previewRollback(server, scope, point, signal)

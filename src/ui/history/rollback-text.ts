@@ -3,6 +3,12 @@ import { formatCount, formatCounted } from '../base/format.js'
 import type { KeyDiff } from '../diff/diff-view.js'
 import type { Rollback, RollbackOutcome, RollbackPreview } from './rollback-store.js'
 
+export const rollbackWords = {
+  impossible: 'Cannot roll back',
+  running: 'Rolling back…',
+  failed: 'Rollback failed',
+}
+
 export function describePreview({ scope: { name }, target, changes }: RollbackPreview): string {
   const title = `${name === '' ? 'All keys' : shown(name)} back to revision ${formatCount(target)}`
   if (changes.length === 0) return `${title}: nothing to roll back.`
@@ -42,10 +48,6 @@ export function describeOutcome({ target }: Rollback, outcome: RollbackOutcome):
     skippedRecords > 0 && formatCounted(skippedRecords, 'rollout record'),
   ].filter((text) => text !== false)
   return skipped === 0 ? done : `${done} Skipped ${kinds.join(' and ')}.`
-}
-
-export function describeFailedUndo({ target }: Rollback, error: Error): string {
-  return `Undo failed: ${error.message}. To retry, roll back to revision ${target}.`
 }
 
 export function countDeleted(changes: readonly KeyDiff[]): number {

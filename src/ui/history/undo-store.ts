@@ -1,3 +1,4 @@
+import { countClientKeys } from '../../domain/keys/client-keys.js'
 import {
   defaultTransactionLimits,
   defaultUndoReason,
@@ -9,7 +10,7 @@ import {
   WriteConflict,
 } from '../../transfer/index.js'
 import { type Bytes, excerpt, fromBase64 } from '../base/bytes.js'
-import { formatCount } from '../base/format.js'
+import { formatCount, formatCounted } from '../base/format.js'
 import type { KeyValue } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
@@ -65,6 +66,22 @@ export async function applyUndo(server: Server, { changes }: UndoPlan): Promise<
     const name = error.key === undefined ? 'a key' : excerpt(error.key, 200)
     throw new Error(`${name} changed after the preview, so nothing was written`)
   }
+}
+
+/** Undoes a deletion, except for the keys that were written since. Returns the outcome as a message. */
+export async function undoDeletion(server: Server, revision: number): Promise<string> {
+  const { plan } = await previewUndo(server, revision)
+  const { conflicts, skipped } = plan
+  const changes = plan.changes.filter(({ before }) => before === undefined)
+  const writer = server.withReason(defaultUndoReason(revision))
+  if (changes.length > 0) await applyUndo(writer, { ...plan, changes })
+  return [
+    `Restored ${formatCounted(changes.length, 'key')}.`,
+    conflicts.length > 0 && `Kept the newer value of ${formatCounted(conflicts.length, 'key')}.`,
+    skipped.length > 0 && `Skipped ${countClientKeys(skipped, formatCounted)}.`,
+  ]
+    .filter((text) => text !== false)
+    .join(' ')
 }
 
 /** Undoes a revision without a preview, unless a key has changed or was leased since. */

@@ -2,15 +2,17 @@ import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Bytes } from '../base/bytes.js'
 import { useSurroundings } from '../base/hooks.js'
+import type { Restore } from './restore-dialog.js'
 
 export interface RollbackOpener {
   /** Render this outside any list that updates, so that it stays open. */
   readonly dialog: ComponentChildren
   readonly open: (folder: Bytes, point?: string) => void
   readonly openUndo: (revision: string) => void
+  readonly openRestore: (restore: Restore) => void
 }
 
-/** Opens the rollback dialog or the undo dialog, which are loaded on demand. */
+/** Opens the dialogs that roll back, undo or restore a value, which are loaded on demand. */
 export function useRollback(): RollbackOpener {
   const { tell } = useSurroundings()
   const [dialog, setDialog] = useState<ComponentChildren>()
@@ -28,7 +30,12 @@ export function useRollback(): RollbackOpener {
         setDialog(<UndoDialog key={revision} revision={Number(revision)} onClose={close} />),
       fail,
     )
-  return { dialog, open, openUndo }
+  const openRestore = (restore: Restore) =>
+    import('./restore-dialog.js').then(
+      ({ RestoreDialog }) => setDialog(<RestoreDialog restore={restore} onClose={close} />),
+      fail,
+    )
+  return { dialog, open, openUndo, openRestore }
 }
 
 /** The deepest folder that holds all `keys`, or else the key if they are all the same. */

@@ -5,22 +5,13 @@ import type { Header, RangeResponse } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import { DeletionPreview } from '../diff/deletion-preview.js'
 import { rollBack } from '../history/rollback-store.js'
-import { describeFailedUndo, describeOutcome } from '../history/rollback-text.js'
+import { describeOutcome } from '../history/rollback-text.js'
 
 /** Deletes a folder after a preview. Hidden for any other prefix, which could match its neighbors. */
 export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
   const { server, mayEdit, tell, confirm } = useSurroundings()
   if (!mayEdit || !folder.endsWith('/')) return null
   const name = excerpt(folder, 200)
-  const undo = async (revision: string) => {
-    const target = String(Number(revision) - 1)
-    const rollback = { scope: { name: folder, isKey: false }, target, seenRevision: revision }
-    try {
-      tell(describeOutcome(rollback, await rollBack(server, rollback)))
-    } catch (error) {
-      tell(describeFailedUndo(rollback, error as Error))
-    }
-  }
   const run = async () => {
     const request = { ...prefixRange(folder), count_only: true }
     const preview = await server.call<RangeResponse>('kv/range', request)
@@ -51,7 +42,11 @@ export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
     })
     if (!isConfirmed) return
     const revision = await deleteUnchanged(server.withReason(reason), folder, preview.header)
-    tell(`Deleted ${name}.`, () => undo(revision))
+    tell(`Deleted ${name}.`, () =>
+      restore(server, folder, revision).then(tell, (error: Error) =>
+        tell(`Undo failed: ${error.message}.`),
+      ),
+    )
   }
   return (
     <button
@@ -63,6 +58,19 @@ export function DeleteFolder({ folder }: { readonly folder: Bytes }) {
       Delete folder…
     </button>
   )
+}
+
+/** Re-creates the keys that `revision` deleted. Returns the outcome as a message. */
+async function restore(server: Server, folder: Bytes, revision: string): Promise<string> {
+  const target = String(Number(revision) - 1)
+  const rollback = { scope: { name: folder, isKey: false }, target, seenRevision: revision }
+  try {
+    return describeOutcome(rollback, await rollBack(server, rollback))
+  } catch {
+    // A rollback takes more keys than an undo, but fails if the folder has changed since.
+    const { undoDeletion } = await import('../history/undo-store.js')
+    return undoDeletion(server, Number(revision))
+  }
 }
 
 /** Returns the new revision. Fails if a key was added or modified after `seen`. */

@@ -19,6 +19,8 @@ export interface EditorProps {
   readonly onChange?: ((text: string) => void) | undefined
   /** The base text for a diff. */
   readonly original?: string | undefined
+  /** The stored revision that `text` is based on. A text from another revision cannot be undone. */
+  readonly baseRevision?: string
 }
 
 const colours = HighlightStyle.define([
@@ -55,6 +57,7 @@ const asTyped = Prec.highest([
   keymap.of([{ key: 'Enter', run: insertNewline, shift: insertNewline }]),
 ])
 
+const setup = new Compartment()
 const mode = new Compartment()
 const diff = new Compartment()
 
@@ -76,18 +79,25 @@ function diffAgainst(original: string | undefined): Extension {
   })
 }
 
+/** CodeMirror has no command for this, but drops the state of an extension that is removed. */
+function clearUndoHistory(editor: EditorView): void {
+  editor.dispatch({ effects: setup.reconfigure([]) })
+  editor.dispatch({ effects: setup.reconfigure(basicSetup) })
+}
+
 /**
  * A syntax-highlighting editor and diff viewer. It uses layout effects, because a deferred effect
  * could run after the next keystroke and overwrite it with an outdated `text`.
  */
 export function Editor(props: EditorProps) {
-  const { label, text, language, onChange, original } = props
+  const { label, text, language, onChange, original, baseRevision } = props
   const place = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView | undefined>(undefined)
   const change = useRef(onChange)
   change.current = onChange
   /** The text that the view holds. */
   const held = useRef(text)
+  const heldRevision = useRef(baseRevision)
   useLayoutEffect(() => {
     const { current } = place
     if (current === null) return undefined
@@ -101,7 +111,7 @@ export function Editor(props: EditorProps) {
       extensions: [
         extensions,
         asTyped,
-        basicSetup,
+        setup.of(basicSetup),
         look,
         syntaxHighlighting(colours),
         EditorView.lineWrapping,
@@ -123,10 +133,13 @@ export function Editor(props: EditorProps) {
   }, [label, language, onChange === undefined])
   useLayoutEffect(() => {
     const editor = view.current
+    const isRebased = heldRevision.current !== baseRevision
+    heldRevision.current = baseRevision
     if (editor === undefined || held.current === text) return
     held.current = text
     editor.dispatch(replaceText(editor.state, text), { annotations: isolateHistory.of('full') })
-  }, [text])
+    if (isRebased) clearUndoHistory(editor)
+  }, [text, baseRevision])
   useLayoutEffect(() => {
     // The merge view reads its original only when it is added.
     view.current?.dispatch({ effects: diff.reconfigure([]) })

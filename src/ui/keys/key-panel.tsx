@@ -57,9 +57,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
         <>
           <Facts name={name} latest={latest} />
           <InstanceSummary followers={followers} />
-          {showsHistory && (
-            <KeyHistory name={name} latest={latest} reason={reason} onRolledBack={reload} />
-          )}
+          {showsHistory && <KeyHistory name={name} latest={latest} onRolledBack={reload} />}
         </>
       )}
       {/* Keep the draft while it is not shown. */}

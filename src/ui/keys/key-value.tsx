@@ -3,6 +3,7 @@ import { type Bytes, shown, shownValue } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { SecretsBar, useSecrets } from '../diff/secrets.js'
+import { differOnlyInWhitespace } from '../diff/whitespace.js'
 import { type Reason, ReasonField } from '../history/reason.js'
 import { languageOf, tidied } from './format.js'
 import { LazyEditor } from './lazy-editor.js'
@@ -44,12 +45,14 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
         <p role="alert">
           <strong>{describeConflict(draft)}</strong> Your value is shown in green and the current
           value in red. Nothing is overwritten until you choose.
+          {differOnlyInWhitespace(current, text) && ' Only whitespace or line ends differ.'}
         </p>
       )}
       <LazyEditor
         label={`${subject} of ${shown(name)}`}
         text={text}
         original={isOvertaken ? (masked ?? current ?? shown(latest.value)) : undefined}
+        baseRevision={draft.baseRevision}
         language={language}
         onChange={mayEdit ? draft.change : undefined}
       />

@@ -74,6 +74,7 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
     /** The stored value, or undefined if it is binary. */
     current,
     text,
+    baseRevision: seen.modRevision,
     isEdited,
     isGone,
     /** Why the schema rejected the last save. It stays while the user corrects the value. */

@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks'
-import { bytesOf, prefixRange, toBase64 } from '../base/bytes.js'
+import { bytesOf, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { Dialog } from '../base/dialog.js'
+import type { Server } from '../base/server.js'
 import { describeKeys, PermissionText } from './permission-text.js'
 import { type ChangingProps, DialogEnd, useChange } from './user-dialog.js'
-import { accessNames, type Permission, type Role } from './user-store.js'
+import { accessNames, additiveGrant, type Permission, type Role } from './user-store.js'
 
 export function RoleDialog({
   role: { name, permissions },
@@ -43,8 +44,13 @@ export function RoleDialog({
         {permissions.length === 0 && <li class="quiet">No permissions yet.</li>}
       </ul>
       <NewPermission
-        onAdd={(perm, isAll) =>
-          change('role/grant', { name, perm }, 'Added.', isAll ? grantAll : undefined)
+        onAdd={(added, isAll) =>
+          change(
+            'role/grant',
+            (server: Server) => additiveGrant(server, name, added),
+            'Added.',
+            isAll ? grantAll : undefined,
+          )
         }
       />
       {said}
@@ -62,14 +68,19 @@ export function RoleDialog({
   )
 }
 
-function NewPermission({ onAdd }: { onAdd(permission: object, isAll: boolean): Promise<boolean> }) {
-  const [access, setAccess] = useState<string>('READWRITE')
+function NewPermission({
+  onAdd,
+}: {
+  onAdd(permission: Permission, isAll: boolean): Promise<boolean>
+}) {
+  const [access, setAccess] = useState<Permission['access']>('READWRITE')
   const [match, setMatch] = useState('prefix')
   const [text, setText] = useState('')
   const add = async () => {
     const key = match === 'all' ? '' : bytesOf(text)
-    const range = match === 'key' ? { key: toBase64(key) } : prefixRange(key)
-    if (await onAdd({ permType: access, ...range }, key === '')) setText('')
+    const range = match === 'key' ? { key: toBase64(key), range_end: '' } : prefixRange(key)
+    const added = { access, key: fromBase64(range.key), end: fromBase64(range.range_end) }
+    if (await onAdd(added, key === '')) setText('')
   }
   return (
     <form
@@ -82,7 +93,7 @@ function NewPermission({ onAdd }: { onAdd(permission: object, isAll: boolean): P
       <select
         aria-label="Permission type"
         value={access}
-        onChange={({ currentTarget }) => setAccess(currentTarget.value)}
+        onChange={({ currentTarget }) => setAccess(currentTarget.value as Permission['access'])}
       >
         {Object.entries(accessNames).map(([value, title]) => (
           <option key={value} value={value}>

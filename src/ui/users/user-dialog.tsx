@@ -19,7 +19,7 @@ export function useChange(onChanged: () => void) {
   /** Asks the question, if there is one. Returns whether the change was made. */
   const change = async (
     path: string,
-    request: object,
+    request: object | ((server: Server) => Promise<object>),
     done: string,
     question?: Question | ((server: Server) => Promise<Question | undefined>),
   ): Promise<boolean> => {
@@ -29,7 +29,8 @@ export function useChange(onChanged: () => void) {
     try {
       const asked = typeof question === 'function' ? await question(server) : question
       if (asked !== undefined && !(await confirm(asked))) return false
-      await server.call(`auth/${path}`, request).finally(onChanged)
+      const body = typeof request === 'function' ? await request(server) : request
+      await server.call(`auth/${path}`, body).finally(onChanged)
       setOutcome({ text: done, failed: false })
       return true
     } catch (error) {

@@ -1,4 +1,4 @@
-import { type Bytes, fromBase64, prefixRange } from '../base/bytes.js'
+import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { CallError, type Server } from '../base/server.js'
 
 export interface User {
@@ -74,6 +74,21 @@ async function readRole(server: Server, role: string): Promise<Role> {
     end: fromBase64(range_end),
   }))
   return { name: role, permissions }
+}
+
+/** Returns the request that adds to a role's access. On its own, a grant replaces that to the same keys. */
+export async function additiveGrant(
+  server: Server,
+  name: string,
+  added: Permission,
+): Promise<object> {
+  const { access, key, end } = added
+  const { permissions } = await readRole(server, name)
+  const hasOther = permissions.some(
+    (held) => held.key === key && held.end === end && held.access !== access,
+  )
+  const permType = hasOther ? 'READWRITE' : access
+  return { name, perm: { permType, key: toBase64(key), range_end: toBase64(end) } }
 }
 
 async function readRoles(server: Server): Promise<Role[]> {
