@@ -21,6 +21,7 @@ import {
   type HashKVRequest,
   type HashKVResponse,
   type HashResponse,
+  LeasedRequest,
   type LeasedResponse,
   type LeaseGrantRequest,
   type LeaseGrantResponse,
@@ -200,8 +201,8 @@ export class ReplicatedStore implements Store {
     return this.#changes.read(init, options)
   }
 
-  leased(limit: number, options: CallerOptions): Promise<LeasedResponse> {
-    return readLeased(this.#parts, limit, options)
+  leased(init: Partial<LeasedRequest>, options: CallerOptions): Promise<LeasedResponse> {
+    return readLeased(this.#parts, LeasedRequest.create(init), options)
   }
 
   put(init: Partial<PutRequest>, options: CallerOptions): Promise<PutResponse> {

@@ -43,6 +43,7 @@ import type {
   ImportLimitsResponse,
   KeyInfoRequest,
   KeyInfoResponse,
+  LeasedRequest,
   LeasedResponse,
   LeaseGrantRequest,
   LeaseGrantResponse,
@@ -371,7 +372,7 @@ export interface Store {
    * Lists up to `limit` leases with their keys, and up to `limit` lock and election names. Omits
    * anything that the caller cannot read.
    */
-  leased(limit: number, options: CallerOptions): Promise<LeasedResponse>
+  leased(request: Partial<LeasedRequest>, options: CallerOptions): Promise<LeasedResponse>
   /**
    * Sets a key's value in a new revision, and resolves once a quorum has stored the write and this
    * member has applied it. The key is attached to `lease`, or detached if that is 0, unless

@@ -1,7 +1,15 @@
 import { type Activity, ActivityOrder } from '../../wire/index.js'
 
 export function noActivity(): Activity {
-  return { requests: 0, timeMicros: 0, receivedBytes: 0, sentBytes: 0, watches: 0 }
+  return {
+    requests: 0,
+    timeMicros: 0,
+    receivedBytes: 0,
+    sentBytes: 0,
+    watches: 0,
+    writes: 0,
+    writtenBytes: 0,
+  }
 }
 
 /** Adds `more`, scaled by `weight`, to `sum`. */
@@ -11,6 +19,8 @@ export function addTo(sum: Activity, more: Activity, weight = 1): void {
   sum.receivedBytes += more.receivedBytes * weight
   sum.sentBytes += more.sentBytes * weight
   sum.watches += more.watches * weight
+  sum.writes += more.writes * weight
+  sum.writtenBytes += more.writtenBytes * weight
 }
 
 export function sumOf(all: Iterable<Activity>): Activity {
@@ -27,6 +37,8 @@ export const measureOf: Readonly<Record<number, Measure>> = {
   [ActivityOrder.REQUESTS]: ({ requests }) => requests,
   [ActivityOrder.BYTES]: ({ receivedBytes, sentBytes }) => receivedBytes + sentBytes,
   [ActivityOrder.WATCHES]: ({ watches }) => watches,
+  [ActivityOrder.WRITES]: ({ writes }) => writes,
+  [ActivityOrder.WRITTEN_BYTES]: ({ writtenBytes }) => writtenBytes,
 }
 
 export const measures = Object.values(measureOf)

@@ -6,7 +6,8 @@ import {
   type GetClientActivityRequest,
   GetClientActivityResponse,
 } from '../../wire/index.js'
-import { addTo, measureOf, measures, noActivity, shareOf, sumOf } from './counts.js'
+import { addTo, noActivity, shareOf, sumOf } from './counts.js'
+import { ranked } from './ranking.js'
 import type { Client, Folder, Slice } from './slice.js'
 
 export const windowSeconds = 60
@@ -162,24 +163,6 @@ function responseOf(
   return GetClientActivityResponse.create({ windowSeconds, total: rounded(total), clients })
 }
 
-/** Returns the first `limit` items, largest first. The other measures break ties. */
-function ranked<T>(
-  items: Iterable<T>,
-  { order }: GetClientActivityRequest,
-  activityOf: (item: T) => Activity,
-  limit: number,
-): T[] {
-  const criteria = [measureOf[order] ?? [], measures].flat()
-  const compare = (one: T, other: T) => {
-    for (const measure of criteria) {
-      const difference = measure(activityOf(other)) - measure(activityOf(one))
-      if (difference !== 0) return difference
-    }
-    return 0
-  }
-  return [...items].sort(compare).slice(0, limit)
-}
-
 function limitOf({ limit }: GetClientActivityRequest): number {
   return limit > 0 ? Math.min(limit, maxLimit) : defaultLimit
 }
@@ -195,6 +178,8 @@ function rounded(activity: Activity): Activity {
     receivedBytes: Math.round(activity.receivedBytes),
     sentBytes: Math.round(activity.sentBytes),
     watches: activity.watches,
+    writes: Math.round(activity.writes),
+    writtenBytes: Math.round(activity.writtenBytes),
   }
 }
 

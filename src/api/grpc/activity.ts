@@ -6,6 +6,7 @@ import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor, MethodInterceptor, StreamObserver } from '../../net/rpc/interceptor.js'
 import { KeysService, KvService, WatchService } from '../../wire/generated/services.js'
 import type {
+  Activity,
   ImportKeysRequest,
   TxnRequest,
   WatchRequest,
@@ -20,6 +21,7 @@ import {
   type Watches,
 } from '../activity/index.js'
 import { connectionCaller } from './origin.js'
+import { type WriteTest, writeTests } from './write-detection.js'
 
 /** The keys that a request concerns. */
 interface Keys {
@@ -42,11 +44,14 @@ export function clientAccounting(log: ActivityLog, clock: Clock): Interceptor {
     }
     const keysOf = keysFinder(path)
     const isTimed = cost !== 'waits'
+    const isWrite = writeTests.get(path)
     if (kind !== 'unary') {
-      return { observeStream: (context) => observe(log, context, keysOf, isTimed && clock) }
+      return {
+        observeStream: (context) => observe(log, context, keysOf, isWrite, isTimed && clock),
+      }
     }
     return {
-      onEnd(context, _status, _response, request) {
+      onEnd(context, _status, response, request) {
         const { receivedBytes, sentBytes, timing } = context
         const { key = noKey, rangeEnd } = keysOf(request)
         const length = sharedLength(key, rangeEnd)
@@ -55,6 +60,7 @@ export function clientAccounting(log: ActivityLog, clock: Clock): Interceptor {
         activity.requests++
         activity.receivedBytes += receivedBytes
         activity.sentBytes += sentBytes
+        if (response !== undefined && isWrite?.(response)) countWrite(activity, receivedBytes)
         if (isTimed && timing) activity.timeMicros += (clock.nowMs() - timing.startedMs) * 1000
       },
     }
@@ -133,9 +139,12 @@ function observe(
   log: ActivityLog,
   context: CallContext,
   keysOf: (request: unknown) => Keys,
+  isWrite: WriteTest | undefined,
   clock: Clock | false,
 ): StreamObserver {
   let meter: Meter | undefined
+  /** The size of the latest request, until it has counted as a write. */
+  let pendingBytes = 0
   if (clock) {
     const startedMs = clock.nowMs()
     context.onEnd(() => {
@@ -146,9 +155,15 @@ function observe(
     received(request, bytes) {
       meter ??= new Meter(log, clientOf(context), prefixOf(keysOf(request)))
       countRequest(meter, bytes)
+      pendingBytes = bytes
     },
-    sent(_response, bytes) {
-      if (meter) meter.counters(bytes).sentBytes += bytes
+    sent(response, bytes) {
+      if (meter === undefined) return
+      const activity = meter.counters(bytes)
+      activity.sentBytes += bytes
+      if (pendingBytes === 0 || !isWrite?.(response)) return
+      countWrite(activity, pendingBytes)
+      pendingBytes = 0
     },
   }
 }
@@ -157,6 +172,11 @@ function countRequest(meter: Meter, bytes: number): void {
   const activity = meter.counters(bytes)
   activity.requests++
   activity.receivedBytes += bytes
+}
+
+function countWrite(activity: Activity, bytes: number): void {
+  activity.writes++
+  activity.writtenBytes += bytes
 }
 
 /** Follows the watches of a stream, and counts the events of each under its own prefix. */

@@ -79,12 +79,19 @@ function quotaLines({ quotas = [] }: Top): string[] {
 
 function activityLines({ prefix, activity: { total, clients, windowSeconds } }: Top): string[] {
   const lineOf = (activity: Activity | undefined, name: string) => {
-    const { requests, timeMicros, receivedBytes, sentBytes, watches } =
+    const { requests, timeMicros, receivedBytes, sentBytes, watches, writes, writtenBytes } =
       activity ?? Activity.create()
-    return row([requests, timeOf(timeMicros), formatSize(receivedBytes + sentBytes), watches], name)
+    const traffic = formatSize(receivedBytes + sentBytes)
+    return row(
+      [requests, timeOf(timeMicros), traffic, watches, writes, formatSize(writtenBytes)],
+      name,
+    )
   }
   return [
-    row(['REQUESTS', 'TIME', 'TRAFFIC', 'WATCHES'], `CLIENT (last ${windowSeconds} s)`),
+    row(
+      ['REQUESTS', 'TIME', 'TRAFFIC', 'WATCHES', 'WRITES', 'WRITTEN'],
+      `CLIENT (last ${windowSeconds} s)`,
+    ),
     lineOf(total, totalOf(prefix)),
     ...clients.flatMap((client) => [
       lineOf(client.total, clientNameOf(client)),

@@ -246,10 +246,10 @@ const top = {
     withChoices(
       flag(
         '--sort <column>',
-        'Sort prefixes by keys, bytes or history, and clients by requests, time, bytes or watches ' +
-          '(default: bytes with history, and time)',
+        'Sort prefixes by keys, bytes or history, and clients by requests, time, bytes, watches, ' +
+          'writes or written (default: bytes with history, and time)',
       ),
-      ['keys', 'bytes', 'history', 'requests', 'time', 'watches'],
+      ['keys', 'bytes', 'history', 'requests', 'time', 'watches', 'writes', 'written'],
     ),
     flag('--limit <number>', 'Maximum number of prefixes and of clients (default: 20)'),
     flag('--json', 'Print once, as JSON'),

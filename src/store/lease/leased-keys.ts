@@ -1,11 +1,14 @@
 import { type Caller, program } from '../../base/caller.js'
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
-import { LeasedKeys, LeasedResponse } from '../../wire/index.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import { LeasedKeys, type LeasedRequest, LeasedResponse } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { singleKey } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 
 const maxKeysOfLease = 20
+const maxTextBytes = 1024
 /** Yield after scanning this many leases and keys, which takes a few milliseconds. */
 const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
@@ -15,9 +18,17 @@ type LeasedParts = Pick<StoreContext, 'state' | 'node' | 'headers' | 'reads'>
 /** See {@link Store.leased}. Leases are read one by one, not from a consistent snapshot. */
 export async function readLeased(
   { state, node, headers, reads }: LeasedParts,
-  limit: number,
+  request: LeasedRequest,
   options: CallerOptions,
 ): Promise<LeasedResponse> {
+  const { limit, skip, lease: wanted, withoutBrokers } = request
+  if (Buffer.byteLength(request.text) > maxTextBytes) {
+    throw new MetastoreError(
+      'request-too-large',
+      `the search text is longer than ${maxTextBytes} bytes`,
+    )
+  }
+  const text = request.text.toLowerCase()
   const { caller } = options
   const { pause } = reads.turnsOf(options)
   await node.readIndex(options)
@@ -28,9 +39,12 @@ export async function readLeased(
   let seen = 0
   await pause()
   for (const lease of state.keyValues.leases.ids()) {
+    if (wanted !== 0n && lease !== wanted) continue
     const attached = await state.betweenEntries(() => state.readsOf(program).attachedKeys(lease))
-    const keys = visibleKeys(state, caller, attached)
-    if (keys !== undefined && ++count <= limit) {
+    const isOmitted = withoutBrokers && isOfBroker(attached)
+    const visible = isOmitted ? undefined : visibleKeys(state, caller, attached)
+    const keys = visible && matchesFirst(lease, visible, text)
+    if (keys !== undefined && ++count > skip && leases.length < limit) {
       leases.push(
         LeasedKeys.create({ lease, keys: keys.slice(0, maxKeysOfLease), count: keys.length }),
       )
@@ -62,6 +76,22 @@ function visibleKeys(
   if (auth.mayRead(caller, allKeys)) return attached
   const keys = attached.filter((key) => auth.mayRead(caller, singleKey(toByteString(key))))
   return keys.length === 0 ? undefined : keys
+}
+
+/** Returns undefined if neither the ID nor a key contains `text`, which is in lower case. */
+function matchesFirst(lease: bigint, keys: Buffer[], text: string): Buffer[] | undefined {
+  if (text === '' || toHexId(BigInt.asUintN(64, lease)).padStart(16, '0').includes(text))
+    return keys
+  const { matching, others = [] } = Object.groupBy(keys, (key) =>
+    key.toString().toLowerCase().includes(text) ? 'matching' : 'others',
+  )
+  return matching?.concat(others)
+}
+
+/** Other keys under `__metastore/` that have a lease are user keys. */
+function isOfBroker(keys: readonly Buffer[]): boolean {
+  const heartbeat = /^__metastore\/online\/[0-9a-f]{16}$/
+  return keys.length > 0 && keys.every((key) => heartbeat.test(toByteString(key)))
 }
 
 /** Every holder or waiter of a lock or election has the key `<name>/<lease ID in hex>`. */

@@ -78,6 +78,22 @@ test('heavy clients are found among many, in bounded memory and with an exact to
   expect(report('', ActivityOrder.BYTES).rows[0]).toEqual(['bob 1', 'large/ 1'])
 })
 
+test('the heaviest writers get a row beside any number of busier readers', () => {
+  const { log, count, report } = start()
+  const write = (who: Client, writes: number, writtenBytes: number) => {
+    const { activity } = log.current.folderOf(who, Buffer.from('w/k'), 3, 0)
+    Object.assign(activity, { requests: 1, writes, writtenBytes })
+  }
+  write(ada, 1, 5000)
+  write(bob, 2, 100)
+  for (let i = 0; i < 15_000; i++) count(client('user', `u${Math.floor(i / 5)}`), 'r/k', 100)
+  const names = (order: number) => report('', order).rows.map(([name]) => name)
+  expect(names(ActivityOrder.REQUESTS)).toHaveLength(20)
+  expect(names(ActivityOrder.REQUESTS).slice(-2)).toEqual(['bob 1', 'ada 1'])
+  expect(names(ActivityOrder.WRITTEN_BYTES).slice(0, 2)).toEqual(['ada 1', 'bob 1'])
+  expect(names(ActivityOrder.WRITES).slice(0, 2)).toEqual(['bob 1', 'ada 1'])
+})
+
 test('a host with many connections is one client, apart from a dominant connection', () => {
   const { count, report } = start()
   const connection = (host: string, port: number) =>

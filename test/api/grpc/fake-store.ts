@@ -185,8 +185,8 @@ export class FakeStore implements Store {
     return this.#answer('changes', request, options, ChangesResponse.create({ header }))
   }
 
-  leased(limit: number, options?: CallOptions): Promise<LeasedResponse> {
-    return this.#answer('leased', { limit }, options, LeasedResponse.create({ header }))
+  leased(request: object, options?: CallOptions): Promise<LeasedResponse> {
+    return this.#answer('leased', request, options, LeasedResponse.create({ header }))
   }
 
   put(request: object, options?: CallOptions): Promise<PutResponse> {

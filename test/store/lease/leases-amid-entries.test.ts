@@ -29,7 +29,7 @@ test('the key list of a lease never reflects a partial deletion', async () => {
     Promise.all([
       store.deleteRange(allKeys),
       store.leaseTimeToLive({ id: 1n, keys: true }),
-      store.leased(1),
+      store.leased({ limit: 1 }),
     ]),
   )
   expect([0, keyCount]).toContain(keys.length)

@@ -31,7 +31,9 @@ export function keysRoutes(store: Store): Route[] {
     ),
     storeRoute(KeysService.changes, (request, options) => store.changes(request, options)),
     storeRoute(KeysService.search, (request, options) => search(store, request, options)),
-    storeRoute(KeysService.leased, (request, options) => store.leased(limitOf(request), options)),
+    storeRoute(KeysService.leased, (request, options) =>
+      store.leased({ ...request, limit: limitOf(request) }, options),
+    ),
     storeRoute(KeysService.import, (request, options) => store.imports.apply(request, options)),
     storeRoute(KeysService.importLimits, () => store.imports.limits()),
   ]

@@ -46,6 +46,8 @@ const orders = new Map<string, readonly [sizes: number, activity: number]>([
   ['requests', [SizeOrder.TOTAL_BYTES, ActivityOrder.REQUESTS]],
   ['time', [SizeOrder.TOTAL_BYTES, ActivityOrder.TIME]],
   ['watches', [SizeOrder.TOTAL_BYTES, ActivityOrder.WATCHES]],
+  ['writes', [SizeOrder.TOTAL_BYTES, ActivityOrder.WRITES]],
+  ['written', [SizeOrder.TOTAL_BYTES, ActivityOrder.WRITTEN_BYTES]],
 ])
 
 interface Query {

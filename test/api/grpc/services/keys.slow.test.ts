@@ -148,6 +148,24 @@ test('finds locks on any lease and limits each list of attached keys', async () 
   expect(await read(1)).toMatchObject({ queues: [bytes('lead')], moreQueues: true })
 })
 
+test('leases are searched by key and by ID, and paged', async () => {
+  await using other = await serveStore({ host: testHost })
+  const { store, client } = other
+  const keys = { 'jobs/Émile': 1n, 'jobs/b': 2n, 'jobs/c': 0xabcn, 'a/first': 0xabcn }
+  for (const id of [1n, 2n, 0xabcn]) await store.leaseGrant({ id, ttl: 600 })
+  for (const [key, lease] of Object.entries(keys)) await store.put({ key: Buffer.from(key), lease })
+  const read = async (request: Partial<LeasedRequest>) => {
+    const { leases, count } = await client.call(KeysService.leased, LeasedRequest.create(request))
+    return [count, ...leases.map(({ keys }) => keys.join())]
+  }
+  expect(await read({ text: 'éMILE' })).toEqual([1, 'jobs/Émile'])
+  expect(await read({ text: '0ABC' })).toEqual([1, 'a/first,jobs/c'])
+  expect(await read({ text: 'jobs', skip: 1, limit: 1 })).toEqual([3, 'jobs/b'])
+  expect(await read({ text: 'jobs', skip: 2 })).toEqual([3, 'jobs/c,a/first'])
+  expect(await read({ lease: 2n })).toEqual([1, 'jobs/b'])
+  await expect(read({ text: 'x'.repeat(1025) })).rejects.toThrow(/too large|longer than/)
+})
+
 test('users only see leases and locks whose keys they can read', async () => {
   await using other = await serveStore({ host: testHost })
   const { store, client } = other
@@ -156,12 +174,24 @@ test('users only see leases and locks whose keys they can read', async () => {
     await store.put({ key: bytes(key), lease })
   }
   await turnOnAuth(store)
-  expect(await store.leased(10, { caller: await logIn(store, 'ann', 'hers') })).toMatchObject({
+  expect(
+    await store.leased({ limit: 10 }, { caller: await logIn(store, 'ann', 'hers') }),
+  ).toMatchObject({
     leases: [{ lease: 1n, keys: [bytes('a/1')], count: 1 }],
     count: 1,
     queues: [bytes('a')],
   })
-  expect((await store.leased(10, { caller: await logIn(store, 'root', 'secret') })).count).toBe(3)
+  expect(
+    (await store.leased({ limit: 10 }, { caller: await logIn(store, 'root', 'secret') })).count,
+  ).toBe(3)
+  const caller = await logIn(store, 'ann', 'hers')
+  for (const filter of [{ text: 'b/1' }, { text: '0002' }, { lease: 2n }]) {
+    expect(await store.leased({ limit: 10, ...filter }, { caller })).toMatchObject({
+      leases: [],
+      count: 0,
+      queues: [],
+    })
+  }
   expect(await client.unary(KeysService.leased, LeasedRequest.create())).toMatchObject({
     failure: { message: 'etcdserver: user name is empty' },
   })

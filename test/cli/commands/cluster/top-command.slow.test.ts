@@ -71,6 +71,30 @@ test('top covers the gRPC and JSON clients of all members, and names a missing o
   })
 })
 
+test('top counts only the requests that wrote', async () => {
+  await using server = await createMetastore()
+  const [endpoint] = server.endpoints
+  const put = { request_put: { key: 'a/1', value: 'x'.repeat(2000) } }
+  const get = { request_range: { key: 'a/1' } }
+  const never = [{ key: 'a/1', target: 'VERSION', result: 'EQUAL', version: 99 }]
+  await post(endpoint, 'kv/put', put.request_put)
+  await post(endpoint, 'kv/txn', { success: [get, { request_txn: { success: [put] } }] })
+  await post(endpoint, 'kv/range', get.request_range)
+  await post(endpoint, 'kv/txn', { compare: never, success: [put], failure: [get] })
+  await post(endpoint, 'kv/put', { ...put.request_put, lease: 99 })
+  const { total } = JSON.parse((await run(endpoint, 'top a/ --sort written --json')).out)
+  expect(total).toMatchObject({ requests: 5, writes: 2 })
+  expect(Math.floor(total.writtenBytes / 1000)).toBe(4)
+  const { out } = await run(endpoint, 'top a/ --sort writes')
+  expect(out).toMatch(/WRITES +WRITTEN .*\n.* 2 +3\.9 KiB {2}\(total/)
+
+  await using client = await connect(endpoint)
+  await client.topics.create('jobs')
+  await post(endpoint, 'metastore/topics/append', { topic: 'jobs', records: ['AAAA'] })
+  await client.put('b', '1')
+  expect(JSON.parse((await run(endpoint, 'top --json')).out).total.writes).toBe(4)
+})
+
 test('top needs root, names users, and escapes their text', async () => {
   await using server = await createMetastore()
   const [endpoint] = server.endpoints
