@@ -121,7 +121,7 @@ function Page({ route, samples }: { readonly route: Route; readonly samples: Sam
     case 'changes':
       return route.key ? <LinkedRevision key={route.key} revision={route.key} /> : <RecentChanges />
     case 'leases':
-      return <LeasesPage />
+      return <LeasesPage linked={route.key} />
     case 'topics':
       return <Topics />
     case 'top':

@@ -204,7 +204,7 @@ test('a logged-in user sees only readable keys', async () => {
   expect(await page.getByText('for Ann').isVisible()).toBe(false)
 })
 
-test('leases count down and show their election', async () => {
+test('leases show their remaining TTL and their values', async () => {
   await using served = await serveKeys({})
   const { store } = served.member
   await store.leaseGrant({ id: 0x77n, ttl: 300 })
@@ -235,7 +235,7 @@ test('a lock lists its holder and waiters in order despite many leases', async (
   }
   await using visitor = await visitWithClock(browser, `${served.url}/#/leases`)
   const { page } = visitor
-  await page.getByText('100 of 123').waitFor()
+  await page.getByText('1–50 of 123').waitFor()
   const places = page.getByRole('list', { name: 'Queue for printer' }).getByRole('listitem')
   expect(await places.allTextContents()).toEqual([
     'holder lease c',
@@ -262,8 +262,8 @@ test('a user sees only leases and elections on readable keys', async () => {
   await page.getByLabel('Password').fill('hers')
   await page.getByRole('button', { name: 'Log in' }).click()
   await page.getByRole('link', { name: 'half/1' }).waitFor()
-  const queues = page.getByRole('list', { name: 'Queue for' })
-  expect(await queues.allTextContents()).toEqual(['leader worker'])
+  const queues = page.getByRole('list', { name: 'Keys of' })
+  expect(await queues.allTextContents()).toEqual(['worker'])
   expect(await page.getByRole('meter').count()).toBe(1)
   expect(await page.getByText('secret').count()).toBe(0)
 })

@@ -29,3 +29,17 @@ export function useKeptFocus(): void {
     }
   }, [])
 }
+
+let requestedAt: string | undefined
+
+/** Asks the control that loads at the link `hash` to take the focus. */
+export function requestFocusAt(hash: string): void {
+  requestedAt = hash
+}
+
+/** Whether {@link requestFocusAt} was called for the current page. It is true only once. */
+export function takeFocusRequest(): boolean {
+  const isRequested = requestedAt === location.hash
+  requestedAt = undefined
+  return isRequested
+}

@@ -8,6 +8,7 @@ import { keymap } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { basicSetup, EditorView } from 'codemirror'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { takeFocusRequest } from '../base/focus.js'
 import { bareText, type Language } from './format.js'
 import { openText, replaceText, storedText } from './stored-text.js'
 
@@ -126,6 +127,7 @@ export function Editor(props: EditorProps) {
       ],
     })
     view.current = editor
+    if (takeFocusRequest()) editor.focus()
     return () => editor.destroy()
   }, [])
   useLayoutEffect(() => {

@@ -1,7 +1,7 @@
 import { useMemo, useRef } from 'preact/hooks'
 import { maskSecrets } from '../../domain/keys/secrets.js'
 import { type Bytes, shown } from '../base/bytes.js'
-import { formatBytes, formatCount, formatId } from '../base/format.js'
+import { formatBytes, formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { useOneWrite } from '../base/repeats.js'
 import { linkToKey } from '../base/route.js'
@@ -10,6 +10,7 @@ import { InstanceSummary } from '../folder/instances.js'
 import { Authorship } from '../history/authorship.js'
 import { type Reason, useReason } from '../history/reason.js'
 import { readKeyInfo } from '../history/revision-info.js'
+import { LeaseLink } from '../leases/lease-link.js'
 import { KeyHistory } from './key-history.js'
 import { absent, deleteKey, readKey, type Version, writeKey } from './key-store.js'
 import { Value } from './key-value.js'
@@ -88,7 +89,7 @@ function Facts({ name, latest }: Omit<ChangeProps, 'reason'>) {
     <p class="quiet facts">
       {!hasSecret && <span>{formatBytes(latest.value.length)}</span>}
       <span>version {formatCount(latest.version)}</span>
-      {latest.lease !== '0' && <span>lease {formatId(latest.lease)}</span>}
+      {latest.lease !== '0' && <LeaseLink id={latest.lease} />}
       <span>modified at revision {formatCount(latest.modRevision)}</span>
       {info?.revision === latest.modRevision && <Authorship info={info} />}
     </p>

@@ -1,6 +1,5 @@
 import { useState } from 'preact/hooks'
 import { type Bytes, bytesOf, shown, textOf } from '../base/bytes.js'
-import { closeDialog, Dialog } from '../base/dialog.js'
 import { asFolderLink, isLinkedAsFolder } from '../base/folder-link.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
@@ -11,6 +10,7 @@ import { DeleteFolder } from './delete-folder.js'
 import { FoundKeys, KeyBrowser, type Layout } from './key-browser.js'
 import { KeyPanel } from './key-panel.js'
 import type { Selection } from './key-tree.js'
+import { NewKey } from './new-key.js'
 
 type View = Layout | 'search'
 
@@ -132,45 +132,5 @@ function ViewChoice({ view, onChoose }: ViewChoiceProps) {
         </button>
       ))}
     </fieldset>
-  )
-}
-
-function NewKey({ folder, onClose }: { readonly folder: Bytes; onClose(): void }) {
-  const start = shown(folder)
-  const [text, setText] = useState(start)
-  return (
-    <Dialog title="New key" onClose={onClose}>
-      <form
-        onSubmit={(event) => {
-          event.preventDefault()
-          closeDialog(event)
-          // The folder's name can have bytes that are shown as escapes.
-          const name = text.startsWith(start)
-            ? folder + bytesOf(text.slice(start.length))
-            : bytesOf(text)
-          location.hash = linkToKey(name)
-        }}
-      >
-        <label>
-          Key name
-          <input
-            required
-            class="mono"
-            spellcheck={false}
-            autocapitalize="off"
-            value={text}
-            onInput={({ currentTarget }) => setText(currentTarget.value)}
-          />
-        </label>
-        <div class="actions">
-          <button type="button" onClick={closeDialog}>
-            Cancel
-          </button>
-          <button type="submit" class="main">
-            Continue
-          </button>
-        </div>
-      </form>
-    </Dialog>
   )
 }

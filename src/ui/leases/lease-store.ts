@@ -5,37 +5,37 @@ import { CallError, type Server } from '../base/server.js'
 export interface Lease {
   readonly id: string
   readonly grantedSeconds: number
-  /** Expiry time according to the browser's clock. */
-  readonly endsAtMs: number
+  /** Rounded down. */
+  readonly remainingSeconds: number
   /** The first few attached keys. */
   readonly keys: readonly Bytes[]
   readonly keyCount: number
 }
 
-/** A lock or election, held by the first entry. */
+/** The keys of a lock, an election or a service, oldest first. */
 export interface Queue {
   readonly name: Bytes
   readonly places: readonly Place[]
-  /** The number of further waiters. */
+  /** The number of further keys. */
   readonly others: number
 }
 
 export interface Place {
   readonly key: Bytes
-  /** The candidate's value, or empty for a lock. */
+  /** Empty for a lock. */
   readonly value: Bytes
   readonly lease: string
 }
 
-/** Maximum leases and queues; each costs one request. */
-const limit = 100
+/** Maximum leases and queues on a page; each costs one request. */
+export const pageSize = 50
 const maxPlaces = 10
 
 export interface Leases {
   readonly leases: readonly Lease[]
   readonly queues: readonly Queue[]
   readonly hasMoreQueues: boolean
-  /** The total number of leases. */
+  /** The number of leases on all pages. */
   readonly count: number
 }
 
@@ -52,42 +52,30 @@ export interface LeasedResponse {
   readonly more_queues?: boolean
 }
 
+export interface LeaseQuery {
+  /** Part of a key or of a hexadecimal ID. */
+  readonly text: string
+  /** Selects one lease. */
+  readonly lease: string | undefined
+  readonly skip: number
+}
+
 /** etcd's lease APIs reject the whole request if any attached key is unreadable. */
-export async function readLeases(server: Server): Promise<Leases> {
-  const found = await server.call<LeasedResponse>('metastore/keys/leased', { limit })
+export async function readLeases(server: Server, query: LeaseQuery): Promise<Leases> {
+  const request = { ...query, limit: pageSize, without_brokers: query.lease === undefined }
+  const found = await server.call<LeasedResponse>('metastore/keys/leased', request)
   const { leases: listed = [], queues: names = [] } = found
   const [read, queues] = await Promise.all([
-    Promise.all(
-      listed.filter((lease) => !isOfMember(lease)).map((lease) => readLease(server, lease)),
-    ),
-    Promise.all(
-      names
-        .map(fromBase64)
-        .filter((name) => !isBrokerQueue(name))
-        .map((name) => readQueue(server, name)),
-    ),
+    Promise.all(listed.map((lease) => readLease(server, lease))),
+    Promise.all(names.map((name) => readQueue(server, fromBase64(name)))),
   ])
   const leases = read.filter((lease) => lease !== undefined)
   return {
     leases,
     queues: queues.filter((queue) => queue !== undefined),
     hasMoreQueues: found.more_queues ?? false,
-    count: Number(found.count ?? 0) - listed.length + leases.length,
+    count: Number(found.count ?? 0),
   }
-}
-
-/** Whether this is a broker heartbeat lease. */
-function isOfMember({ keys = [] }: LeasedKeys): boolean {
-  return keys.length > 0 && keys.map(fromBase64).every(isBrokerHeartbeat)
-}
-
-/** Other keys under `__metastore/` that have a lease are user keys. */
-function isBrokerHeartbeat(key: Bytes): boolean {
-  return /^__metastore\/online\/[0-9a-f]{16}$/.test(key)
-}
-
-function isBrokerQueue(name: Bytes): boolean {
-  return /^__metastore\/online\/?$/.test(name)
 }
 
 /** Returns undefined if the lease has expired. */
@@ -101,7 +89,7 @@ async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | un
   return {
     id,
     grantedSeconds: Number(response.grantedTTL ?? 0),
-    endsAtMs: Date.now() + seconds * 1000,
+    remainingSeconds: seconds,
     keys: keys.map(fromBase64),
     keyCount: Number(count),
   }

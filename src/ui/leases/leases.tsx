@@ -1,101 +1,121 @@
 import { useEffect, useState } from 'preact/hooks'
 import { formatSeconds } from '../../base/time/durations.js'
-import { maskSecrets } from '../../domain/keys/secrets.js'
 import { shown } from '../base/bytes.js'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
-import { useRepeated, useSurroundings } from '../base/hooks.js'
+import { useSettled, useSurroundings } from '../base/hooks.js'
+import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
-import { type Lease, type Leases, type Place, readLeases, revokeLease } from './lease-store.js'
+import { usePolled } from '../base/use-polled.js'
+import { linkedLeaseId } from './lease-link.js'
+import { type Lease, type LeaseQuery, pageSize, readLeases, revokeLease } from './lease-store.js'
+import { Queues } from './queues.js'
 
-const readIntervalMs = 5000
-const maxNameCharacters = 200
+const readIntervalMs = 3000
+/** Within the server's limit in any script. */
+const maxSearchCharacters = 300
 
-/** Leases with their keys, locks and elections. */
-export function LeasesPage() {
-  const { server } = useSurroundings()
-  const [found, setFound] = useState<Leases>()
-  const [error, setError] = useState<string>()
-  const read = async () => {
-    try {
-      setFound(await readLeases(server))
-      setError(undefined)
-    } catch (problem) {
-      setError((problem as Error).message)
-    }
-  }
-  useRepeated(read, readIntervalMs)
-  if (found === undefined) return error === undefined ? null : <p class="hint">{error}</p>
-  const { leases, queues, count } = found
+/** Leases with their keys and locks. `linked` is the hexadecimal ID of the only lease to show. */
+export function LeasesPage({ linked }: { readonly linked: string | undefined }) {
+  const [typed, setTyped] = useState('')
+  const text = useSettled(typed.trim())
+  const lease = linkedLeaseId(linked)
   return (
     <>
       <header class="title">
-        <h1>Leases</h1>
-        {count > leases.length && (
-          <p class="quiet">{`${formatCount(leases.length)} of ${formatCount(count)}`}</p>
+        <h1>{lease === undefined ? 'Leases' : `Lease ${formatId(lease)}`}</h1>
+        {lease === undefined ? (
+          <label class="search">
+            <Icon name="search" />
+            <input
+              type="search"
+              placeholder="Search by key or lease ID…"
+              aria-label="Search leases"
+              spellcheck={false}
+              autocapitalize="off"
+              maxLength={maxSearchCharacters}
+              value={typed}
+              onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+            />
+          </label>
+        ) : (
+          <a href="#/leases">All leases</a>
         )}
       </header>
-      {count === 0 && (
-        <p class="hint">
-          {server.user === undefined ? 'No leases.' : 'No leases on keys you can read.'} A lease
-          expires after its TTL unless a client keeps it alive. Its attached keys are then deleted.
-        </p>
-      )}
-      {queues.length > 0 && <Queues {...found} />}
+      <FoundLeases key={`${lease} ${text}`} text={lease === undefined ? text : ''} lease={lease} />
+    </>
+  )
+}
+
+type Filter = Omit<LeaseQuery, 'skip'>
+
+function FoundLeases({ text, lease }: Filter) {
+  const { server } = useSurroundings()
+  const [skip, setSkip] = useState(0)
+  const load = () => readLeases(server, { text, lease, skip })
+  const { value: found, error, reload } = usePolled(load, [server, skip], readIntervalMs)
+  if (error !== undefined)
+    return (
+      <p class="hint" role="alert">
+        {error.message}
+      </p>
+    )
+  if (found === undefined) return null
+  const { leases, count } = found
+  if (count === 0) return <p class="hint">{describeNone({ text, lease }, server.user)}</p>
+  return (
+    <>
+      <Queues {...found} />
+      {(count > pageSize || skip > 0) && <Pages skip={skip} count={count} onMove={setSkip} />}
       {leases.length > 0 && (
         <ul class="card leases">
-          {leases
-            .toSorted((one, other) => one.endsAtMs - other.endsAtMs)
-            .map((lease) => (
-              <LeaseRow key={lease.id} lease={lease} onRevoked={read} />
-            ))}
+          {leases.map((each) => (
+            <LeaseRow key={each.id} lease={each} onRevoked={reload} />
+          ))}
         </ul>
       )}
     </>
   )
 }
 
-function Queues({ queues, hasMoreQueues }: Leases) {
+function describeNone({ text, lease }: Filter, user: string | undefined): string {
+  if (lease !== undefined) {
+    return `This lease has expired or was revoked${user === undefined ? '' : ', or you may not read its keys'}.`
+  }
+  if (text !== '') return 'No leases match this search.'
+  const none = user === undefined ? 'No leases.' : 'No leases on keys you can read.'
+  return `${none} A lease expires after its TTL unless a client keeps it alive. Its attached keys are then deleted.`
+}
+
+interface PagesProps {
+  readonly skip: number
+  readonly count: number
+  onMove(skip: number): void
+}
+
+function Pages({ skip, count, onMove }: PagesProps) {
+  const last = Math.floor((count - 1) / pageSize) * pageSize
+  // Expired leases can take the page with them.
+  useEffect(() => {
+    if (skip > last) onMove(last)
+  }, [skip, last])
+  const end = Math.min(skip + pageSize, count)
   return (
-    <section class="card queues">
-      <h2>Locks and elections</h2>
-      <ul>
-        {queues.map(({ name, places, others }) => (
-          <li key={name}>
-            <strong class="mono">{shown(name)}</strong>
-            <ol aria-label={`Queue for ${shown(name)}`}>
-              {places.map((place, index) => (
-                <PlaceRow key={place.key} place={place} isFirst={index === 0} />
-              ))}
-              {others > 0 && <li class="quiet">{`and ${formatCount(others)} more`}</li>}
-            </ol>
-          </li>
-        ))}
-        {hasMoreQueues && <li class="quiet">Browse the Keys page to see the rest.</li>}
-      </ul>
-    </section>
+    <nav class="pages" aria-label="Pages of leases">
+      <p class="quiet">{`${formatCount(skip + 1)}–${formatCount(end)} of ${formatCount(count)}`}</p>
+      <button type="button" disabled={skip === 0} onClick={() => onMove(skip - pageSize)}>
+        Previous
+      </button>
+      <button type="button" disabled={skip >= last} onClick={() => onMove(skip + pageSize)}>
+        Next
+      </button>
+    </nav>
   )
 }
 
-/** Shows an election candidate's value, or the lease for a lock key, which has no value. */
-function PlaceRow({ place, isFirst }: { readonly place: Place; readonly isFirst: boolean }) {
-  const { key, value, lease } = place
-  const role = value === '' ? 'holder' : 'leader'
-  return (
-    <li>
-      <span class={isFirst ? 'tag strong' : 'tag'}>{isFirst ? role : 'waiting'}</span>{' '}
-      <a class="mono" href={linkToKey(key)}>
-        {value === ''
-          ? `lease ${formatId(lease)}`
-          : shown(maskSecrets(key, value) ?? value).slice(0, maxNameCharacters)}
-      </a>
-    </li>
-  )
-}
-
-function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Promise<void> }) {
+/** Shows the TTL as it was read. A countdown would reach zero while the client renews the lease. */
+function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): void }) {
   const { server, mayEdit, tell, confirm } = useSurroundings()
-  const seconds = useSecondsTo(lease.endsAtMs)
-  const { id, keys, keyCount, grantedSeconds } = lease
+  const { id, keys, keyCount, grantedSeconds, remainingSeconds } = lease
   const revoke = async () => {
     const isConfirmed = await confirm({
       title: `Revoke lease ${formatId(id)}?`,
@@ -108,15 +128,16 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
     } catch (error) {
       tell(`Revoke failed: ${(error as Error).message}`)
     }
-    await onRevoked()
+    onRevoked()
   }
   return (
     <li>
-      <span class="time">{formatSeconds(seconds)}</span>
+      <span class="time">{remainingSeconds === 0 ? '< 1 s' : formatSeconds(remainingSeconds)}</span>
+      <span class="quiet">{`of ${formatSeconds(grantedSeconds)}`}</span>
       <meter
         min={0}
         max={Math.max(grantedSeconds, 1)}
-        value={seconds}
+        value={remainingSeconds}
         aria-label={`Remaining TTL of lease ${formatId(id)}`}
       />
       <span class="quiet mono">{formatId(id)}</span>
@@ -141,14 +162,4 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): Pr
       )}
     </li>
   )
-}
-
-/** Returns the remaining seconds, updated every second. */
-function useSecondsTo(endMs: number): number {
-  const [nowMs, setNowMs] = useState(() => Date.now())
-  useEffect(() => {
-    const timer = setInterval(() => setNowMs(Date.now()), 1000)
-    return () => clearInterval(timer)
-  }, [])
-  return Math.max(0, Math.round((endMs - nowMs) / 1000))
 }

@@ -45,6 +45,13 @@ const columns: readonly [ActivityColumn, ...ActivityColumn[]] = [
     format: formatBytes,
   },
   { order: 'WATCHES', title: 'Watches', measure: (row) => sum(row.watches), format: formatCount },
+  { order: 'WRITES', title: 'Writes', measure: (row) => sum(row.writes), format: formatCount },
+  {
+    order: 'WRITTEN_BYTES',
+    title: 'Written',
+    measure: (row) => sum(row.written_bytes),
+    format: formatBytes,
+  },
 ]
 
 /** The most active clients of all members under `prefix`. */

@@ -2,7 +2,7 @@ import { type Bytes, fromBase64, toBase64 } from '../base/bytes.js'
 import type { Server } from '../base/server.js'
 
 export type SizeOrder = 'TOTAL_BYTES' | 'KEYS' | 'BYTES' | 'HISTORY_BYTES'
-export type ActivityOrder = 'TIME' | 'REQUESTS' | 'BYTES' | 'WATCHES'
+export type ActivityOrder = 'TIME' | 'REQUESTS' | 'BYTES' | 'WATCHES' | 'WRITES' | 'WRITTEN_BYTES'
 
 export interface PrefixSize {
   readonly prefix?: string
@@ -25,6 +25,8 @@ export interface Activity {
   readonly received_bytes?: string
   readonly sent_bytes?: string
   readonly watches?: string
+  readonly writes?: string
+  readonly written_bytes?: string
 }
 
 export interface Client {

@@ -5,7 +5,7 @@ import type { KeyValue } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
 import { readKey } from '../keys/key-store.js'
 import { readReadable } from '../users/user-store.js'
-import { readLeaders, type Topic } from './topic-store.js'
+import { describeTopic, readLeaders } from './topic-store.js'
 
 /** `signal` cancels the search, which can take long in a large store. */
 export function lagSourceOf(server: Server, name: string, signal: AbortSignal): LagSource {
@@ -23,7 +23,7 @@ export function lagSourceOf(server: Server, name: string, signal: AbortSignal): 
     readableRanges: async () => searchRangesOf(await readReadable(server, server.user ?? '')),
     readValue: async (key) => (await readKey(server, key)).value,
     async readTopic() {
-      const { topic } = await server.call<{ topic: Topic }>('metastore/topics/describe', { name })
+      const topic = await describeTopic(server, name)
       const replicas = (await readLeaders(server, name)).map((leader) => ({
         partition: leader.partition ?? 0,
         state: 'leader',

@@ -34,15 +34,15 @@ interface LeaderStatus {
   readonly followers?: readonly { readonly broker_id: string; readonly lag?: string }[]
 }
 
-const maxTopics = 1000
-
-export function readTopics(server: Server): Promise<{ topics?: Topic[]; more?: boolean }> {
-  return server.call('metastore/topics/list', { limit: maxTopics })
+export async function describeTopic(server: Server, name: string): Promise<Topic> {
+  // Without a quorum, a member would still describe the brokers as it last knew them.
+  const request = { name, linearizable: true }
+  return (await server.call<{ topic: Topic }>('metastore/topics/describe', request)).topic
 }
 
 export async function readPartitions(server: Server, name: string): Promise<Partition[]> {
-  const [{ topic }, leaders] = await Promise.all([
-    server.call<{ topic: Topic }>('metastore/topics/describe', { name }),
+  const [topic, leaders] = await Promise.all([
+    describeTopic(server, name),
     readLeaders(server, name),
   ])
   return (topic.partitions ?? []).map((partition) => {

@@ -1,31 +1,41 @@
 import { useState } from 'preact/hooks'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
-import { useLoaded, useRepeated, useSurroundings } from '../base/hooks.js'
+import { useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { usePolled } from '../base/use-polled.js'
 import { Consumers } from './consumers.js'
 import { LatestRecords } from './latest-records.js'
-import {
-  type Broker,
-  type Partition,
-  readPartitions,
-  readTopics,
-  type Topic,
-} from './topic-store.js'
+import { readTopics } from './topic-list.js'
+import { type Broker, type Partition, readPartitions, type Topic } from './topic-store.js'
 
 const readIntervalMs = 5000
 /** Lag below this is normal and not shown. */
 const noticeableLag = 100
 
 export function Topics() {
-  const { server, revision } = useSurroundings()
-  const { value, error } = useLoaded(() => readTopics(server), [server], revision)
-  if (value === undefined) return error === undefined ? null : <p class="hint">{error.message}</p>
-  const { topics = [], more = false } = value
+  const { server } = useSurroundings()
+  const { value, error } = usePolled(() => readTopics(server), [server], readIntervalMs)
+  const [opened, setOpened] = useState<readonly Topic[]>([])
+  if (error !== undefined)
+    return (
+      <p class="hint" role="alert">
+        {error.message}
+      </p>
+    )
+  if (value === undefined) return null
+  const { topics: listed = [], more = false } = value
+  // An open topic stays after it has left the list, and says why.
+  const topics = [...listed, ...opened.filter((topic) => !listed.some(isSameAs(topic)))]
+  const toggle = (topic: Topic, isOpen: boolean) =>
+    setOpened((last) => [
+      ...last.filter((each) => !isSameAs(topic)(each)),
+      ...(isOpen ? [topic] : []),
+    ])
   return (
     <>
       <header class="title">
         <h1>Topics</h1>
-        {more && <p class="quiet">{`Showing the first ${formatCount(topics.length)}`}</p>}
+        {more && <p class="quiet">{`Showing the first ${formatCount(listed.length)}`}</p>}
       </header>
       {topics.length === 0 && (
         <p class="hint">
@@ -35,7 +45,12 @@ export function Topics() {
       {topics.length > 0 && (
         <ul class="card topics">
           {topics.map((topic) => (
-            <TopicRow key={topic.topic_id} topic={topic} />
+            <TopicRow
+              key={topic.name}
+              topic={topic}
+              isOpen={opened.some(isSameAs(topic))}
+              onToggle={(isOpen) => toggle(topic, isOpen)}
+            />
           ))}
         </ul>
       )}
@@ -43,12 +58,21 @@ export function Topics() {
   )
 }
 
-function TopicRow({ topic }: { readonly topic: Topic }) {
-  const [isOpen, setIsOpen] = useState(false)
+function isSameAs({ name }: Topic): (other: Topic) => boolean {
+  return (other) => other.name === name
+}
+
+interface TopicRowProps {
+  readonly topic: Topic
+  readonly isOpen: boolean
+  onToggle(isOpen: boolean): void
+}
+
+function TopicRow({ topic, isOpen, onToggle }: TopicRowProps) {
   const { name, partition_count: partitions = 0, replication_factor: replicas = 0 } = topic
   return (
     <li>
-      <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
+      <details open={isOpen} onToggle={({ currentTarget }) => onToggle(currentTarget.open)}>
         <summary>
           <Icon name="right" />
           <strong>{name}</strong>
@@ -64,28 +88,33 @@ function TopicRow({ topic }: { readonly topic: Topic }) {
             </span>
           )}
         </summary>
-        {isOpen && <Partitions topic={name} />}
-        {isOpen && <Consumers topic={name} />}
-        {isOpen && <LatestRecords topic={name} partitionCount={partitions} />}
+        {isOpen && <TopicDetails key={topic.topic_id} topic={name} />}
       </details>
     </li>
   )
 }
 
-function Partitions({ topic }: { readonly topic: string }) {
+function TopicDetails({ topic }: { readonly topic: string }) {
   const { server } = useSurroundings()
-  const [partitions, setPartitions] = useState<readonly Partition[]>()
-  const [problem, setProblem] = useState<string>()
-  useRepeated(async () => {
-    try {
-      setPartitions(await readPartitions(server, topic))
-      setProblem(undefined)
-    } catch (error) {
-      setProblem((error as Error).message)
-    }
-  }, readIntervalMs)
-  if (problem !== undefined) return <p class="hint">{problem}</p>
+  const load = () => readPartitions(server, topic)
+  const { value: partitions, error } = usePolled(load, [server], readIntervalMs)
+  if (error !== undefined)
+    return (
+      <p class="hint" role="alert">
+        {error.message}
+      </p>
+    )
   if (partitions === undefined) return null
+  return (
+    <>
+      <Partitions partitions={partitions} />
+      <Consumers topic={topic} />
+      <LatestRecords topic={topic} partitionCount={partitions.length} />
+    </>
+  )
+}
+
+function Partitions({ partitions }: { readonly partitions: readonly Partition[] }) {
   return (
     <table>
       <thead>

@@ -1,0 +1,86 @@
+import { maskSecrets } from '../../domain/keys/secrets.js'
+import { excerpt, shown } from '../base/bytes.js'
+import { formatCount, formatId } from '../base/format.js'
+import { linkToKey } from '../base/route.js'
+import type { Leases, Place, Queue } from './lease-store.js'
+
+const maxValueBytes = 200
+
+/**
+ * A lock's keys are empty. Keys with values can be candidates or service registrations, and nothing
+ * that is stored tells them apart, so none of them is called a leader.
+ */
+export function Queues({ queues, hasMoreQueues }: Leases) {
+  const locks = queues.filter(isLock)
+  const groups = queues.filter((queue) => !isLock(queue))
+  return (
+    <>
+      <QueueCard title="Locks" queues={locks} />
+      <QueueCard
+        title="Keys named after their lease"
+        note="Such as service registrations or election candidates, oldest first. In an election, the oldest is the leader."
+        queues={groups}
+      />
+      {hasMoreQueues && <p class="note">There are more locks and groups. Search to find them.</p>}
+    </>
+  )
+}
+
+function isLock({ places }: Queue): boolean {
+  return places.every(({ value }) => value === '')
+}
+
+interface QueueCardProps {
+  readonly title: string
+  readonly note?: string
+  readonly queues: readonly Queue[]
+}
+
+function QueueCard({ title, note, queues }: QueueCardProps) {
+  if (queues.length === 0) return null
+  return (
+    <section class="card queues" aria-label={title}>
+      <h2>{title}</h2>
+      {note !== undefined && <p class="quiet">{note}</p>}
+      <ul>
+        {queues.map((queue) => (
+          <QueueRow key={queue.name} queue={queue} />
+        ))}
+      </ul>
+    </section>
+  )
+}
+
+function QueueRow({ queue }: { readonly queue: Queue }) {
+  const { name, places, others } = queue
+  const hasRoles = isLock(queue)
+  return (
+    <li>
+      <strong class="mono">{shown(name)}</strong>
+      <ol aria-label={`${hasRoles ? 'Queue for' : 'Keys of'} ${shown(name)}`}>
+        {places.map((place, index) => (
+          <li key={place.key}>
+            {hasRoles && <Role isFirst={index === 0} />}
+            <a class="mono" href={linkToKey(place.key)}>
+              {describePlace(place)}
+            </a>
+          </li>
+        ))}
+        {others > 0 && <li class="quiet">{`and ${formatCount(others)} more`}</li>}
+      </ol>
+    </li>
+  )
+}
+
+function Role({ isFirst }: { readonly isFirst: boolean }) {
+  return (
+    <>
+      <span class={isFirst ? 'tag strong' : 'tag'}>{isFirst ? 'holder' : 'waiting'}</span>{' '}
+    </>
+  )
+}
+
+function describePlace({ key, value, lease }: Place): string {
+  if (value === '') return `lease ${formatId(lease)}`
+  return excerpt(maskSecrets(key, value) ?? value, maxValueBytes)
+}
