@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../src/client/index.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
 import { grant, turnOnAuth } from '../support/users.js'
-import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
+import { launchBrowser, logIn, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'metastore-access-'))
 const authority = await Authority.create()
@@ -26,14 +26,6 @@ afterAll(async () => {
 })
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
-
-async function logIn(page: Page, name: string, password: string): Promise<void> {
-  const form = page.locator('.log-in')
-  await form.getByLabel('User').fill(name)
-  await form.getByLabel('Password').fill(password)
-  await button(page, 'Log in').click()
-  await form.waitFor({ state: 'detached' })
-}
 
 test.each([
   [['--advertise-client-urls=http://db.example:2379'], 'Healthy'],

@@ -100,6 +100,25 @@ export async function passTimeUntil(shown: Locator): Promise<void> {
   await expect.poll(look, { timeout: 20_000, message: String(shown) }).toBe(true)
 }
 
+export async function logIn(page: Page, name: string, password: string): Promise<void> {
+  const form = page.locator('.log-in')
+  await form.getByLabel('User').fill(name)
+  await form.getByLabel('Password').fill(password)
+  await form.getByRole('button', { name: 'Log in' }).click()
+  await form.waitFor({ state: 'detached' })
+}
+
+/** Sends a request to the JSON API, and expects it to succeed. `path` is relative to `/v3/`. */
+export async function post(url: string, path: string, request: object) {
+  const response = await fetch(`${url}/v3/${path}`, {
+    method: 'POST',
+    body: JSON.stringify(request),
+  })
+  const body = await response.text()
+  expect(response.status, body).toBe(200)
+  return JSON.parse(body)
+}
+
 /** Starts a member with the given keys. */
 export async function serveKeys(
   keys: Readonly<Record<string, string>>,

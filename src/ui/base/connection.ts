@@ -2,8 +2,9 @@
 const lateAfterMs = 5000
 const lostAfterMs = 30_000
 
-let pending = new AbortController()
 let responses = 0
+/** The requests in progress, each with the count of responses when it was sent. */
+const pending = new Map<AbortController, number>()
 
 export interface Reply {
   readonly status: number
@@ -19,7 +20,9 @@ export async function send(
   options: RequestInit,
   cancellations: readonly (AbortSignal | undefined)[],
 ): Promise<Reply | undefined> {
-  const signal = AbortSignal.any([pending.signal, ...cancellations.flatMap((each) => each ?? [])])
+  const own = new AbortController()
+  pending.set(own, responses)
+  const signal = AbortSignal.any([own.signal, ...cancellations.flatMap((each) => each ?? [])])
   try {
     const response = await fetch(path, { ...options, signal })
     const body = await response.text()
@@ -27,29 +30,44 @@ export async function send(
     return { status: response.status, body }
   } catch {
     return undefined
+  } finally {
+    pending.delete(own)
   }
 }
 
 /**
- * Runs requests that a live member responds to at once, and calls `onLate` if it does not. When
- * they time out, so do all others, unless the member has responded to any in the meantime.
+ * Runs requests that a live member responds to at once, and calls `onLate` if it does not. After a
+ * timeout it runs them again without a pause, so that every request lost in an outage is noticed.
  */
 export async function probe<T>(
   run: (signal: AbortSignal) => Promise<T>,
   onLate: () => void,
 ): Promise<T> {
-  const own = new AbortController()
-  const responsesBefore = responses
-  const giveUp = () => {
-    own.abort()
-    if (responses > responsesBefore) return
-    pending.abort()
-    pending = new AbortController()
+  for (;;) {
+    const timeout = new AbortController()
+    const before = responses
+    let wasSilent = false
+    const late = setTimeout(() => {
+      // Otherwise, the probe only waits behind other requests.
+      wasSilent = responses === before
+      onLate()
+    }, lateAfterMs)
+    const lost = setTimeout(() => {
+      timeout.abort()
+      if (wasSilent) abandonUpTo(before)
+    }, lostAfterMs)
+    try {
+      return await run(timeout.signal)
+    } catch (error) {
+      if (!timeout.signal.aborted) throw error
+    } finally {
+      clearTimeout(late)
+      clearTimeout(lost)
+    }
   }
-  const timers = [setTimeout(onLate, lateAfterMs), setTimeout(giveUp, lostAfterMs)]
-  try {
-    return await run(own.signal)
-  } finally {
-    for (const timer of timers) clearTimeout(timer)
-  }
+}
+
+/** Spares the requests that were sent after the member responded again. */
+function abandonUpTo(lastResponse: number): void {
+  for (const [request, sentAfter] of pending) if (sentAfter <= lastResponse) request.abort()
 }
