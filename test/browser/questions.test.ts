@@ -147,7 +147,7 @@ test('a user sees the topics that she may read, until a permission is removed', 
 
   const key = bytes('__metastore/topics/orders')
   await store.auth.change({ roleRevokePermission: { role: 'a', key, rangeEnd: bytes('') } })
-  await passTimeUntil(page.getByRole('group').getByText('Permission denied'))
+  await passTimeUntil(page.getByRole('group').getByRole('alert').getByText('Permission denied'))
   expect(await page.getByRole('heading', { name: 'Latest records' }).count()).toBe(0)
 })
 
