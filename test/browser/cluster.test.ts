@@ -92,7 +92,14 @@ test('the overview shows a remedy line by line', async () => {
 })
 
 test('the overview says what to do when history has filled the memory', async () => {
-  await using served = await serveKeys({}, '--name', 'north', '--memory-limit-bytes', '80000')
+  await using served = await serveKeys(
+    {},
+    '--name',
+    'north',
+    '--memory-limit-bytes',
+    '80000',
+    '--early-compaction=off',
+  )
   const put = { key: Buffer.from('k'), value: Buffer.alloc(100) }
   await Promise.allSettled(Array.from({ length: 300 }, () => served.member.store.put(put)))
   await using visitor = await visitWithClock(browser, served.url)
