@@ -1,4 +1,4 @@
-import type { Browser, Locator, Page } from 'playwright-core'
+import type { Browser, Locator, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { bytes, putOp } from '../support/requests.js'
 import type { ServedMember } from '../support/served-member.js'
@@ -61,6 +61,25 @@ describe('Changes', () => {
     const { page } = visitor
     await page.getByText('Roll back to this point…').click()
     await page.getByText('a/ back to revision 2: 0 to add · 1 to change').waitFor()
+  })
+
+  test('opens the rollback that was clicked last, even if an earlier one responds later', async () => {
+    await using served = await serveKeys({ 'a/1': 'old', 'b/1': 'old' })
+    await write(served, ['a/1', 'new'], ['b/1', 'new'])
+    await using visitor = await visit(browser, `${served.url}/#/changes`)
+    const { page } = visitor
+    await listed(page, 2).waitFor()
+    const held = Promise.withResolvers<Route>()
+    await page.route('**/v3/metastore/history/list', held.resolve, { times: 1 })
+    await button(listed(page, 2), 'Roll back to this point…').click()
+    const route = await held.promise
+    await button(listed(page, 3), 'Roll back to this point…').click()
+    await page.getByText('b/ back to revision 3').waitFor()
+    const finished = page.waitForEvent('requestfinished', (each) => each === route.request())
+    await route.continue()
+    await finished
+    await button(page, 'Roll back 1 key').click()
+    await expect.poll(() => contents(served)).toBe('a/1=new b/1=old')
   })
 
   test('keeps its filters for Back, and clears them for its link', async () => {
@@ -171,6 +190,18 @@ describe("a toast's Undo keeps later writes", () => {
     expect(await contents(served)).toBe('app/a=old app/b=new app/c=new')
   })
 
+  test('to a folder that somebody else has deleted is not offered', async () => {
+    await using served = await serveKeys({ 'app/a': 'old', 'b/x': 'old' })
+    await using visitor = await visit(browser, `${served.url}/#/keys/app/`)
+    const { page } = visitor
+    await button(page, 'Delete folder…').click()
+    await button(page, 'Delete 1 key').waitFor()
+    for (const key of ['app/a', 'b/x']) await served.member.store.deleteRange({ key: bytes(key) })
+    await button(page, 'Delete 1 key').click()
+    await page.getByText('its keys were already deleted').waitFor()
+    expect(await button(page, 'Undo').count()).toBe(0)
+  })
+
   test('to a folder that was rolled back', async () => {
     await using served = await serveKeys({ 'app/a': 'first' })
     await write(served, ['app/a', 'second'])
@@ -211,4 +242,19 @@ describe('a diff', () => {
     expect(part?.width).toBeGreaterThan(60)
     expect(Number(part?.x) + 60).toBeLessThan(Number(values?.x))
   })
+})
+
+test('a save in progress says so, and cannot be discarded', async () => {
+  await using served = await serveKeys({ port: '80' })
+  await using visitor = await visit(browser, `${served.url}/#/keys/port`)
+  const { page } = visitor
+  await page.getByRole('textbox', { name: 'Value of port' }).fill('81')
+  await button(page, 'Discard').waitFor()
+  const held = Promise.withResolvers<Route>()
+  await page.route('**/v3/kv/txn', held.resolve, { times: 1 })
+  await button(page, 'Save').click()
+  await page.getByText('Saving…').waitFor()
+  expect(await button(page, 'Discard').count()).toBe(0)
+  await (await held.promise).continue()
+  await page.getByText('Saved.').waitFor()
 })

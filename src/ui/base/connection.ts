@@ -2,8 +2,9 @@
 const lateAfterMs = 5000
 const lostAfterMs = 30_000
 
+/** Counts each part of a response, because any shows that the member is alive. */
 let responses = 0
-/** The requests in progress, each with the count of responses when it was sent. */
+/** The requests in progress, each with the count when it was sent or last received a part. */
 const pending = new Map<AbortController, number>()
 
 export interface Reply {
@@ -25,8 +26,15 @@ export async function send(
   const signal = AbortSignal.any([own.signal, ...cancellations.flatMap((each) => each ?? [])])
   try {
     const response = await fetch(path, { ...options, signal })
-    const body = await response.text()
-    responses++
+    const onPart = () => pending.set(own, ++responses)
+    onPart()
+    const counter = new TransformStream<Uint8Array, Uint8Array>({
+      transform(part, next) {
+        onPart()
+        next.enqueue(part)
+      },
+    })
+    const body = await new Response(response.body?.pipeThrough(counter)).text()
     return { status: response.status, body }
   } catch {
     return undefined
@@ -67,7 +75,7 @@ export async function probe<T>(
   }
 }
 
-/** Spares the requests that were sent after the member responded again. */
+/** Spares the requests that were sent or have received data after the member responded again. */
 function abandonUpTo(lastResponse: number): void {
   for (const [request, sentAfter] of pending) if (sentAfter <= lastResponse) request.abort()
 }

@@ -10,6 +10,13 @@ export function usePolled<T>(
   const [round, setRound] = useState(0)
   // The first step comes at once, and is the initial load.
   const steps = useRef(0)
-  useRepeated(async () => setRound(steps.current++), intervalMs)
-  return useLoaded(load, causes, String(round))
+  const onLoaded = useRef(() => {})
+  // A step lasts until its load has finished, so that a slow one is followed by a pause too.
+  const step = () =>
+    new Promise<void>((resolve) => {
+      onLoaded.current = resolve
+      setRound(steps.current++)
+    })
+  useRepeated(step, intervalMs)
+  return useLoaded(() => load().finally(() => onLoaded.current()), causes, String(round))
 }

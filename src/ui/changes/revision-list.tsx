@@ -16,15 +16,15 @@ export interface RevisionListProps {
 
 /** Changes grouped by revision, each with its actions. */
 export function RevisionList({ changes, folder }: RevisionListProps) {
-  const { server, tell } = useSurroundings()
+  const { server } = useSurroundings()
   const rollback = useRollback()
   const openRollback = (revision: string, listed: readonly Change[]) => {
     if (folder !== '') return rollback.open(folder, revision)
     // The list omits the end of a large revision, and whatever a filter hides.
-    return readRevisionKeys(server, revision).then(
-      (keys) => rollback.open(folderOf([...listed.map(({ key }) => key), ...keys]), revision),
-      ({ message }: Error) => tell(`Cannot roll back: ${message}.`),
+    const ofAllKeys = readRevisionKeys(server, revision).then((keys) =>
+      folderOf([...listed.map(({ key }) => key), ...keys]),
     )
+    return rollback.open(ofAllKeys, revision)
   }
   return (
     <>

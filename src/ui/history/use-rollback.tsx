@@ -1,13 +1,14 @@
-import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { type ComponentChildren, Fragment } from 'preact'
+import { useRef, useState } from 'preact/hooks'
 import type { Bytes } from '../base/bytes.js'
 import { useSurroundings } from '../base/hooks.js'
+import { CallError } from '../base/server.js'
 import type { Restore } from './restore-dialog.js'
 
 export interface RollbackOpener {
   /** Render this outside any list that updates, so that it stays open. */
   readonly dialog: ComponentChildren
-  readonly open: (folder: Bytes, point?: string) => void
+  readonly open: (folder: Bytes | Promise<Bytes>, point?: string) => void
   readonly openUndo: (revision: string) => void
   readonly openRestore: (restore: Restore) => void
 }
@@ -17,24 +18,33 @@ export function useRollback(): RollbackOpener {
   const { tell } = useSurroundings()
   const [dialog, setDialog] = useState<ComponentChildren>()
   const close = () => setDialog(undefined)
-  const fail = () => tell('The dialog could not be loaded. Reload the page and try again.')
-  const open = (folder: Bytes, point = '') =>
-    import('./rollback-dialog.js').then(
-      ({ RollbackDialog }) =>
-        setDialog(<RollbackDialog folder={folder} point={point} onClose={close} />),
-      fail,
-    )
+  const clicks = useRef(0)
+  /** Only the latest click opens its dialog, however long an earlier one takes. */
+  const show = async (load: () => Promise<ComponentChildren>) => {
+    const click = ++clicks.current
+    try {
+      const loaded = await load()
+      if (click === clicks.current) setDialog(<Fragment key={click}>{loaded}</Fragment>)
+    } catch (error) {
+      if (error instanceof CallError) tell(`Cannot roll back: ${error.message}.`)
+      else tell('The dialog could not be loaded. Reload the page and try again.')
+    }
+  }
+  const open = (folder: Bytes | Promise<Bytes>, point = '') =>
+    show(async () => {
+      const [{ RollbackDialog }, name] = await Promise.all([import('./rollback-dialog.js'), folder])
+      return <RollbackDialog folder={name} point={point} onClose={close} />
+    })
   const openUndo = (revision: string) =>
-    import('./undo-dialog.js').then(
-      ({ UndoDialog }) =>
-        setDialog(<UndoDialog key={revision} revision={Number(revision)} onClose={close} />),
-      fail,
-    )
+    show(async () => {
+      const { UndoDialog } = await import('./undo-dialog.js')
+      return <UndoDialog revision={Number(revision)} onClose={close} />
+    })
   const openRestore = (restore: Restore) =>
-    import('./restore-dialog.js').then(
-      ({ RestoreDialog }) => setDialog(<RestoreDialog restore={restore} onClose={close} />),
-      fail,
-    )
+    show(async () => {
+      const { RestoreDialog } = await import('./restore-dialog.js')
+      return <RestoreDialog restore={restore} onClose={close} />
+    })
   return { dialog, open, openUndo, openRestore }
 }
 

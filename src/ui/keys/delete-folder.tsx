@@ -73,18 +73,23 @@ async function restore(server: Server, folder: Bytes, revision: string): Promise
   }
 }
 
+interface DeletionResponse {
+  readonly header: Header
+  readonly succeeded?: boolean
+  readonly responses?: readonly { readonly response_delete_range: { readonly deleted?: string } }[]
+}
+
 /** Returns the new revision. Fails if a key was added or modified after `seen`. */
 async function deleteUnchanged(server: Server, folder: Bytes, seen: Header): Promise<string> {
   const range = prefixRange(folder)
-  const { header, succeeded } = await server.call<{ header: Header; succeeded?: boolean }>(
-    'kv/txn',
-    {
-      compare: [
-        { ...range, target: 'MOD', result: 'LESS', mod_revision: Number(seen.revision) + 1 },
-      ],
-      success: [{ request_delete_range: range }],
-    },
-  )
+  const { header, succeeded, responses } = await server.call<DeletionResponse>('kv/txn', {
+    compare: [{ ...range, target: 'MOD', result: 'LESS', mod_revision: Number(seen.revision) + 1 }],
+    success: [{ request_delete_range: range }],
+  })
   if (!succeeded) throw new Error('the folder changed after the preview, so nothing was deleted')
+  // The revision would be somebody else's, which Undo must not reverse.
+  if (responses?.[0]?.response_delete_range.deleted === undefined) {
+    throw new Error('its keys were already deleted')
+  }
   return String(header.revision)
 }

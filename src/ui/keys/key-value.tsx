@@ -65,7 +65,9 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
         <div class="actions">
           <ReasonField reason={reason} label={isNew ? 'Reason' : 'Reason for saving or deleting'} />
           {isUntidy && <Action title="Format" run={() => draft.change(tidied(text) ?? text)} />}
-          {isEdited && (
+          {draft.isSaving && <span class="quiet">Saving…</span>}
+          {/* It could not call back a write that is on its way. */}
+          {isEdited && !draft.isSaving && (
             <Action title={isOvertaken ? 'Discard my changes' : 'Discard'} run={draft.discard} />
           )}
           {(isEdited || isNew) && (

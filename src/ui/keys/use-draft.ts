@@ -76,6 +76,7 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
     text,
     baseRevision: seen.modRevision,
     isEdited,
+    isSaving,
     isGone,
     /** Why the schema rejected the last save. It stays while the user corrects the value. */
     violation,

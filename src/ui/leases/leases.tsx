@@ -17,7 +17,7 @@ const maxSearchCharacters = 300
 /** Leases with their keys and locks. `linked` is the hexadecimal ID of the only lease to show. */
 export function LeasesPage({ linked }: { readonly linked: string | undefined }) {
   const [typed, setTyped] = useState('')
-  const text = useSettled(typed.trim())
+  const text = useSettled(typed.trim().replace(/^0x(?=[\da-f]{8,16}$)/i, ''))
   const lease = linkedLeaseId(linked)
   return (
     <>

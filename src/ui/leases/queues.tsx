@@ -1,7 +1,8 @@
 import { maskSecrets } from '../../domain/keys/secrets.js'
 import { excerpt, shown } from '../base/bytes.js'
-import { formatCount, formatId } from '../base/format.js'
+import { formatCount } from '../base/format.js'
 import { linkToKey } from '../base/route.js'
+import { LeaseLink } from './lease-link.js'
 import type { Leases, Place, Queue } from './lease-store.js'
 
 const maxValueBytes = 200
@@ -61,9 +62,7 @@ function QueueRow({ queue }: { readonly queue: Queue }) {
         {places.map((place, index) => (
           <li key={place.key}>
             {hasRoles && <Role isFirst={index === 0} />}
-            <a class="mono" href={linkToKey(place.key)}>
-              {describePlace(place)}
-            </a>
+            <PlaceLink place={place} />
           </li>
         ))}
         {others > 0 && <li class="quiet">{`and ${formatCount(others)} more`}</li>}
@@ -80,7 +79,11 @@ function Role({ isFirst }: { readonly isFirst: boolean }) {
   )
 }
 
-function describePlace({ key, value, lease }: Place): string {
-  if (value === '') return `lease ${formatId(lease)}`
-  return excerpt(maskSecrets(key, value) ?? value, maxValueBytes)
+function PlaceLink({ place: { key, value, lease } }: { readonly place: Place }) {
+  if (value === '') return <LeaseLink id={lease} />
+  return (
+    <a class="mono" href={linkToKey(key)}>
+      {excerpt(maskSecrets(key, value) ?? value, maxValueBytes)}
+    </a>
+  )
 }

@@ -47,7 +47,7 @@ export function RoleDialog({
         onAdd={(added, isAll) =>
           change(
             'role/grant',
-            (server: Server) => additiveGrant(server, name, added),
+            { subject: added, build: (server: Server) => additiveGrant(server, name, added) },
             'Added.',
             isAll ? grantAll : undefined,
           )

@@ -11,6 +11,12 @@ export interface ChangingProps {
   readonly onClose: () => void
 }
 
+/** A request that depends on a read. `subject` tells it from other requests in progress. */
+interface DeferredRequest {
+  readonly subject: object
+  build(server: Server): Promise<object>
+}
+
 /** Sends auth changes and tracks the latest outcome. */
 export function useChange(onChanged: () => void) {
   const { server, confirm } = useSurroundings()
@@ -19,7 +25,7 @@ export function useChange(onChanged: () => void) {
   /** Asks the question, if there is one. Returns whether the change was made. */
   const change = async (
     path: string,
-    request: object | ((server: Server) => Promise<object>),
+    request: Record<string, unknown> | DeferredRequest,
     done: string,
     question?: Question | ((server: Server) => Promise<Question | undefined>),
   ): Promise<boolean> => {
@@ -29,7 +35,7 @@ export function useChange(onChanged: () => void) {
     try {
       const asked = typeof question === 'function' ? await question(server) : question
       if (asked !== undefined && !(await confirm(asked))) return false
-      const body = typeof request === 'function' ? await request(server) : request
+      const body = typeof request.build === 'function' ? await request.build(server) : request
       await server.call(`auth/${path}`, body).finally(onChanged)
       setOutcome({ text: done, failed: false })
       return true
