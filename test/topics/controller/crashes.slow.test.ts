@@ -10,6 +10,8 @@ test('after random crashes, replicas match assignments and acknowledged records 
   await fc.assert(play, { numRuns: cases(5) })
 })
 
+test('a delayed append does not reach a topic that was re-created', () => new TopicsRun(10).play())
+
 const plantedBugs: Record<string, AlterGroups> = {
   'an append that is repeated is done twice': (groups) => ({
     ...groups,

@@ -140,7 +140,9 @@ export class TopicsRun {
     const sequence = known.appended[partition] ?? 0
     known.appended[partition] = sequence + 1
     const producerId = BigInt(known.id * 10 + partition)
-    const request = { topic, partition, records: [Buffer.from(text)], producerId, sequence }
+    // Without the ID, a delayed append would rightly go to a topic that was re-created meanwhile.
+    const target = { topic, topicId: known.id, partition }
+    const request = { ...target, records: [Buffer.from(text)], producerId, sequence }
     for (let attempt = 0; attempt < maxAttempts && this.#known.get(topic) === known; attempt++) {
       const { running } = this.#brokers
       const topics = running.length === 0 ? undefined : this.#any(running).topics
