@@ -54,7 +54,7 @@ async function open(value: string, lease = 0n) {
 
 async function expectSaved(value: string, title = 'Save') {
   await button(title).click()
-  await page.getByRole('button', { name: 'Discard' }).waitFor({ state: 'detached' })
+  await page.getByText(/^(Discard( my changes)?|Saving…)$/).waitFor({ state: 'detached' })
   expect(String((await stored())?.value)).toBe(value)
 }
 
