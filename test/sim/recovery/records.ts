@@ -205,7 +205,7 @@ export class RecordOracle {
     giveUp('after the restored state', this.#untilMs)
     if (givesUp.some((line) => line.endsWith('only after its last recovery')))
       for (const record of this.#savedLate) this.#unsaved.add(record)
-    if (givesUp.some((line) => line.endsWith('a history that is given up')))
+    if (givesUp.some((line) => line.endsWith('a timeline that is given up')))
       for (const [record, { atMs }] of this.appends)
         if (atMs >= this.forkMs) this.#unsaved.add(record)
     for (const record of this.appends.keys())

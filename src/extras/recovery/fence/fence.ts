@@ -107,7 +107,7 @@ export class Fence {
     if (fork === undefined) return []
     const found = problem(
       'recovery-ignored',
-      `the backup records a recovery at ${new Date(fork.dateMs).toISOString()}, which was not there when this cluster used its backup afterwards`,
+      `the backup has the marker of a recovery at ${new Date(fork.dateMs).toISOString()}, which was not there when this cluster used its backup afterwards`,
     )
     return [found]
   }

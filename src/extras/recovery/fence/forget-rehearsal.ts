@@ -38,10 +38,10 @@ export async function planForgetting(
   const mark = recoveredKey(clusterId)
   const isMarked = (await target?.size(mark)) !== undefined
   if (!isStopped && !isMarked)
-    throw new Error(`neither ${dataDirectory} nor its backup records a recovery of this cluster`)
+    throw new Error(`neither ${dataDirectory} nor its backup has this cluster's recovery marker`)
   if (!isStopped && target !== undefined && (await isOwnRecovery(location, target, mark))) {
     throw new Error(
-      'there is nothing to accept: this member belongs to the recovered cluster that its backup records',
+      'there is nothing to accept: this member belongs to the cluster that wrote the recovery marker in its backup',
     )
   }
   const isClaimed = target !== undefined && (await readClaim(target))?.clusterId === clusterId

@@ -38,7 +38,7 @@ export async function publishAsSeed(
   }
   const published = keepTrying()
   if (!(await clusterWaitOf(data, startTimeoutMs).untilDone(published)))
-    environment.logger.warn('cannot record the recovery in the backup; retrying', { error })
+    environment.logger.warn('cannot write the recovery marker to the backup; retrying', { error })
   return { published }
 }
 

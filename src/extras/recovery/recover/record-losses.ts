@@ -106,7 +106,7 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   if (local.kind !== 'data') {
     const dropsHistory =
       source && copiesOf(facts).some(({ history }) => !hasWritesOf(source, history))
-    return dropsHistory ? ['any topic records that belong to a history that is given up'] : []
+    return dropsHistory ? ['any topic records that belong to a timeline that is given up'] : []
   }
   const revision = (source?.end ?? named?.position)?.revision ?? 0
   const lacksWrites = !source || !hasWritesOf(source, local.history)
