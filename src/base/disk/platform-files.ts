@@ -17,7 +17,14 @@ const retryDelaysMs = [10, 20, 40, 80, 160, 320, 640, 1280, 2560] as const
 /** Errors that Windows reports while a virus scanner, indexer or backup agent has a file open. */
 const transientCodes: readonly unknown[] = ['EPERM', 'EACCES', 'EBUSY', 'ENOTEMPTY']
 
-/** File operations with the same contract on Linux, macOS and Windows. See docs/reference/platforms.md. */
+/**
+ * File operations with the same contract on Linux, macOS and Windows. The code for the last two is tested only on Linux,
+ * with simulated restrictions. docs/guides/install.md lists what their users must do.
+ *
+ * - Windows cannot sync a directory, so renames and deletions depend on the file system's journal. Files inherit the
+ *   directory's ACL, and a held `LOCK` file cannot be copied. Only Ctrl+C, Ctrl+Break and closing the console stop a member cleanly.
+ * - On macOS, each WAL fsync flushes the drive's cache. That is slower, and protects LevelDB's data only on the same drive.
+ */
 export class PlatformFiles {
   readonly platform: NodeJS.Platform
   readonly #files: FilePrimitives
