@@ -4,11 +4,12 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { decodeRecordFile } from '../../../src/archive/format/records/record-files.js'
 import { partitionOf } from '../../../src/topics/controller/metadata/metadata-schema.js'
-import { AdminService, TopicsService } from '../../../src/wire/generated/services.js'
+import { AdminService, KvService, TopicsService } from '../../../src/wire/generated/services.js'
 import {
   AppendRequest,
   CreateTopicRequest,
   GetClusterStatusRequest,
+  PutRequest,
 } from '../../../src/wire/index.js'
 import { seaweedObstacle } from '../../s3/seaweed.js'
 import { archivedThrough } from '../../support/archive-progress.js'
@@ -16,7 +17,7 @@ import { RawClient } from '../../support/raw-client.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import type { BenchSubject } from '../bench-subjects.js'
-import { startCountedS3 } from '../counted-s3.js'
+import { requestKinds, startCountedS3 } from '../counted-s3.js'
 import { type Group, type Setup, standalone } from '../group.js'
 import { durationMs, type Measurement, median, medianOf, type Step } from '../measurement.js'
 import { backupFlags, hasFlag, measureRestore } from './backup-rows.js'
@@ -27,7 +28,6 @@ const topic = 'orders'
 const timeoutMs = 120_000
 const recordBytes = 1000
 const appendsPerSecond = 100
-const includeRecords = '--backup-include-records'
 
 /** A million keys stand for restores of 100 MB and 1 GB. */
 export function recordBackupGroups(keys: number): Group[] {
@@ -48,7 +48,7 @@ const lagStep: Step<Setup> = {
     { name: 'record lag, maximum', unit: 's' },
   ],
   async measure(setup, { measureSeconds }) {
-    await using members = await startWith(setup, [...backupFlags(setup.folder), includeRecords])
+    await using members = await startWith(setup, backupFlags(setup.folder))
     const leaders = await createPartitions(members)
     const startMs = Date.now()
     const ackedMs = await appendSteadily(leaders, 5, measureSeconds)
@@ -93,7 +93,7 @@ function comparedStep(step: Step<ThreeMembers>): Step<Setup> {
       const [without, archived, catchUps]: Measurement[][] = [[], [], []]
       for (const rates of [without, archived, archived, without]) {
         await using folder = await temporaryFolder('bench')
-        const flags = rates === archived ? [...backupFlags(folder.path), includeRecords] : []
+        const flags = rates === archived ? backupFlags(folder.path) : []
         await using members = await startWith({ ...setup, folder: folder.path }, flags)
         rates.push(...((await step.measure(members, time)) as Measurement[]))
         // A writer that falls behind would cost less.
@@ -106,44 +106,49 @@ function comparedStep(step: Step<ThreeMembers>): Step<Setup> {
   }
 }
 
-const requestLoads = [
-  { megabytes: 0.5, partitions: 10 },
-  { megabytes: 0.5, partitions: 100 },
-  { megabytes: 5, partitions: 100 },
-]
-
 const requestStep: Step<Setup> = {
   rows: [
-    'no topics',
-    ...requestLoads.map((load) => `${load.megabytes} MB/s over ${load.partitions} partitions`),
+    'idle',
+    'ten puts per second',
+    '5 MB/s over 100 partitions',
     '100 idle partitions',
-  ].map((name) => ({ name: `S3 requests, ${name}`, unit: 'requests/s' })),
+  ].flatMap((load) =>
+    requestKinds.map((kind) => ({ name: `S3 requests, ${load}, ${kind}`, unit: 'per minute' })),
+  ),
   async measure(setup, { measureSeconds }) {
     await using s3 = await startCountedS3()
     await using members = await startWith(setup, [
       '--backup-directory',
       s3.url,
       '--backup-continuous',
-      includeRecords,
     ])
-    const rateDuring = async (work: () => Promise<unknown>) => {
-      await caughtUp(members.clientOf(members.running[0]))
-      const before = s3.requests()
+    const client = members.clientOf(members.running[0])
+    const ratesDuring = async (work: () => Promise<unknown>) => {
+      await caughtUp(client)
+      s3.takeRequests()
       const tookMs = await durationMs(work)
-      await caughtUp(members.clientOf(members.running[0]))
-      return { figure: ((s3.requests() - before) * 1000) / tookMs }
+      await caughtUp(client)
+      const byKind = Object.groupBy(s3.takeRequests(), (kind) => kind)
+      return requestKinds.map((kind) => ({
+        figure: ((byKind[kind]?.length ?? 0) * 60_000) / tookMs,
+      }))
     }
     const idle = () => pause(measureSeconds * 1000)
     // The requests that follow the first snapshot are not those of an idle cluster.
     await idle()
-    const rates = [await rateDuring(idle)]
+    const rates = await ratesDuring(idle)
+    rates.push(...(await ratesDuring(() => putSteadily(client, measureSeconds))))
     const leaders = await createPartitions(members)
-    for (const { megabytes, partitions } of requestLoads) {
-      const load = () => appendSteadily(leaders.slice(0, partitions), megabytes, measureSeconds)
-      rates.push(await rateDuring(load))
-    }
-    return [...rates, await rateDuring(idle)]
+    rates.push(...(await ratesDuring(() => appendSteadily(leaders, 5, measureSeconds))))
+    return [...rates, ...(await ratesDuring(idle))]
   },
+}
+
+async function putSteadily(client: RawClient, seconds: number): Promise<void> {
+  for (let put = 0; put < seconds * 10; put++) {
+    const request = PutRequest.create({ key: Buffer.from('key'), value: randomBytes(256) })
+    await Promise.all([client.call(KvService.put, request), pause(100)])
+  }
 }
 
 /** Restores one archive as it reaches each size in bytes. Its only snapshot is that of the empty store. */
@@ -162,7 +167,7 @@ function restoreStep(sizes: readonly [number, number]): Step<Setup> {
       const creation = CreateTopicRequest.create({ name: topic, partitions, replicationFactor: 1 })
       let bytes = 0
       const fillTo = async (size: number) => {
-        const flags = [...backupFlags(folder), includeRecords]
+        const flags = backupFlags(folder)
         const server = await subject.start(folder, { flags })
         const client = new RawClient(server.endpoint)
         try {
