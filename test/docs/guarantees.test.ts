@@ -30,7 +30,8 @@ function titlesIn(name: string): string[] {
 }
 
 test('every guarantee has one row in test/guarantees.md, in the same order', () => {
-  const starts = rowsIn(table).map(([start]) => start)
+  const [promised] = table.split('\n## Further invariants\n')
+  const starts = rowsIn(promised).map(([start]) => start)
   expect(starts.length).toBeGreaterThan(50)
   expect(
     guarantees().map((text) => starts.find((start) => text.startsWith(start)) ?? text),
@@ -45,4 +46,8 @@ test('every test that test/guarantees.md names exists', () => {
     return !titlesIn(name).some((title) => title.includes(words))
   })
   expect(missing).toEqual([])
+})
+
+test('the guarantees fit in 1,800 words', () => {
+  expect(read('docs/reference/guarantees.md').match(/\S+/g).length).toBeLessThanOrEqual(1800)
 })
