@@ -52,7 +52,7 @@ test('the Compose file starts a cluster', async () => {
 test('a Compose member rejoins after its volume is discarded', async () => {
   const members = async () => (await guest.run('etcdctl member list')).split('\n')
   const before = await members()
-  await inBundle(await block('operations/replace-member', /docker volume rm/))
+  await inBundle(await block('operations/cluster', /docker volume rm/))
   expect(await get(2379)).toBe('replicated')
   const after = await members()
   expect(after).toHaveLength(3)

@@ -102,7 +102,7 @@ test("a single member starts on a dedicated disk with the deploy page's commands
 })
 
 const oldUnit = '/opt/metastore/deploy/metastore.service'
-const switchUnit = () => follow('operations/upgrade-older', /systemctl reenable/)
+const switchUnit = () => follow('operations/upgrade', /systemctl reenable/)
 const upgrade = () =>
   guest.run(`
     systemctl stop metastore

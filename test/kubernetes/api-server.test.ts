@@ -1,8 +1,6 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { parse } from 'yaml'
 import { kubernetesObjects } from '../cluster/deploy/containers.js'
-import { block } from '../guest/manual.js'
 import { type TemporaryFolder, temporaryFolder } from '../support/temporary-folder.js'
 import { waitFor } from '../support/wait-for.js'
 import { ApiServer } from './api-server.js'
@@ -40,21 +38,6 @@ test('deploy/kubernetes.yaml is valid, and meets the restricted Pod Security Sta
     const { status, warning, body } = await server.send(path, object)
     expect({ status, warning }, body).toEqual({ status: 201, warning: undefined })
   }
-})
-
-test("deploy/kubernetes.yaml takes the manual's patch for a recovery, and replacing it removes that", async () => {
-  const path = '/apis/apps/v1/namespaces/plain/statefulsets/metastore'
-  const specAfter = async (object?: object, method?: string) =>
-    JSON.parse((await server.send(path, object, method)).body).spec
-  const usual = await specAfter()
-  const [, patch] = (await block('operations/kubernetes', /OnDelete/)).split("'")
-  expect((await specAfter(parse(patch), 'PATCH')).updateStrategy).toEqual({ type: 'OnDelete' })
-  expect(
-    await specAfter(
-      kubernetesObjects().find(({ kind }) => kind === 'StatefulSet'),
-      'PUT',
-    ),
-  ).toEqual(usual)
 })
 
 test('deploy/kubernetes-app.yaml is a valid pod', async () => {

@@ -94,7 +94,6 @@ export class ApiServer implements AsyncDisposable {
 
   /** Sends a GET, or by default a POST if there is an object, and returns the response as a stream. */
   open(path: string, object?: object, method = 'POST'): Promise<IncomingMessage> {
-    const type = method === 'PATCH' ? 'strategic-merge-patch+json' : 'json'
     return new Promise((resolve, reject) => {
       const options = {
         host: '127.0.0.1',
@@ -102,7 +101,7 @@ export class ApiServer implements AsyncDisposable {
         path,
         agent: this.#agent,
         method: object === undefined ? 'GET' : method,
-        headers: { authorization: `Bearer ${this.#token}`, 'content-type': `application/${type}` },
+        headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
       }
       request(options, resolve).on('error', reject).end(JSON.stringify(object))
     })

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { kubernetesObjects } from '../cluster/deploy/containers.js'
-import { block } from '../guest/manual.js'
 import { chartFlags } from '../sim/scenarios/chart-flags.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { StartedProcess } from '../support/started-process.js'
@@ -223,20 +222,10 @@ test('recovery mode repeats extraArgs as variables, each once', async () => {
   expect(new Set(env.map(({ name }) => name)).size).toBe(env.length)
 })
 
-const waitingPods = {
-  'the chart': async () => podOf(await render({ recovery: true })),
-  "the manual's patch": async () =>
-    parse((await block('operations/kubernetes', /OnDelete/)).split("'")[1]).spec.template.spec,
-}
-
 // Process 1 of a container ignores a signal that it does not handle, which delays the pod's deletion.
-test.for(Object.keys(waitingPods))(
-  'a waiting pod from %s handles SIGTERM before it writes anything',
-  async (source) => {
-    const [command, flag, script] = (await waitingPods[source]()).containers[0].command
-    const signalOnOutput = 'echo() { kill -TERM $$; }; printf() { echo; }'
-    await using folder = await temporaryFolder('waiting-pod')
-    const args = [flag, `${signalOnOutput}; ${script}`]
-    expect(await StartedProcess.run({ command, args, cwd: folder.path })).toMatchObject({ code: 0 })
-  },
-)
+test('a waiting pod handles SIGTERM before it writes anything', async () => {
+  const [command, flag, script] = podOf(await render({ recovery: true })).containers[0].command
+  await using folder = await temporaryFolder('waiting-pod')
+  const args = [flag, `echo() { kill -TERM $$; }; ${script}`]
+  expect(await StartedProcess.run({ command, args, cwd: folder.path })).toMatchObject({ code: 0 })
+})

@@ -1,4 +1,4 @@
-// Runs docs/operations/production.md and replace-member.md as their reader would, and checks what each section promises.
+// Runs docs/operations/production.md and a member's replacement as their reader would, and checks what each section promises.
 import { execFileSync } from 'node:child_process'
 import { randomInt, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
@@ -17,7 +17,7 @@ import { waitFor } from '../support/wait-for.js'
 import { projectRoot } from './user.js'
 
 const productionPage = 'docs/operations/production.md'
-const replacementPage = 'docs/operations/replace-member.md'
+const replacementPage = 'docs/operations/cluster.md'
 const nobody = 65534
 const patienceMs = 120_000
 const otherPath = { 'one machine': /^(ssh|scp) /m, 'three machines': /--config-file/ }
@@ -27,12 +27,12 @@ type Path = keyof typeof otherPath
 async function stepsOf(path: Path, page = productionPage) {
   const source = readFileSync(join(projectRoot, page), 'utf8')
   let position = 0
-  return (await codeBlocks(page)).flatMap(({ code, outputs: [quoted = ''] }) => {
+  return (await codeBlocks(page)).flatMap(({ language, code, outputs: [quoted = ''] }) => {
     position = source.indexOf(code, position + 1)
-    if (otherPath[path].test(code)) return []
+    if (language !== 'sh' || otherPath[path].test(code)) return []
     const heading = source
       .slice(0, position)
-      .match(/(?<=^## ).*/gm)
+      .match(/(?<=^###? ).*/gm)
       ?.at(-1)
     const lines = code.trimEnd().split('\n')
     return lines.map((line) => ({ heading, line, quoted: line === lines.at(-1) ? quoted : '' }))
@@ -198,8 +198,12 @@ async function checkRenewal(reader: Reader): Promise<void> {
 async function checkReplacement(reader: Reader): Promise<void> {
   const voters = (list: string) => list.match(/^[abc] +\w+ +voter/gm) ?? []
   const before = voters((await reader.shell.run('metastore member list')).output)
+  const section = 'Replace a member'
   const steps = await stepsOf('one machine', replacementPage)
-  const output = await reader.follow('With a folder from `init`', steps)
+  const output = await reader.follow(
+    section,
+    steps.filter(({ heading }) => heading === section),
+  )
   const after = voters(output.split('no problems').at(-1) ?? '')
   expect(after).toHaveLength(3)
   expect(after.filter((row) => !before.includes(row))).toEqual([expect.stringMatching(/^c /)])

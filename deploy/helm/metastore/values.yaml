@@ -41,7 +41,7 @@ backup:
   # An existing ReadWriteMany PersistentVolumeClaim.
   claimName: ""
   # A Secret whose backup.key, an age identity file, encrypts the backup. If you lose that key, you lose the backup.
-  # For an existing cluster, also set a new url or claimName: see docs/operations/encrypted-backups.md.
+  # For an existing cluster, also set a new url or claimName: see docs/operations/backup.md#encryption.
   keySecretName: ""
   # Back up without a key. Anyone who can read the backup can then read every secret.
   plaintext: false
