@@ -1,7 +1,20 @@
 # Stages the npm package, then pushes the image and the chart. A maintainer runs it on a tag, and afterwards takes the steps
 # that cannot be undone: approving the package on npm and publishing the draft from release.yml. See docs/internals/releasing.md.
 # Everything is built first, by jobs without write permissions. The jobs that publish run no code of the project or its dependencies.
-# npm's trusted publisher refers to this file by its name.
+# npm's trusted publisher refers to this file by its name. No secrets are needed, but provenance needs a public repository.
+#
+# The image is ghcr.io/OWNER/REPO:VERSION, for amd64 and arm64, and the chart is oci://ghcr.io/OWNER/REPO/charts/metastore.
+# OWNER/REPO is in lower case, and there is no "latest" image. Nobody can install the staged package until a maintainer approves it.
+# To inspect it, run "npm stage list metastore-server", "npm stage view STAGE_ID" or "npm stage download STAGE_ID".
+#
+# If a run fails, users may already see the image and the chart. Re-run only the failed jobs, because stage-npm rejects a version
+# that is already staged. If that job failed:
+# - For an authentication error, correct the trusted publisher.
+# - If "npm stage list" shows the version, run "npm stage reject STAGE_ID" first.
+# - If npm asks for --tag, start the workflow again with npm-tag.
+#
+# If the source needs a fix, abandon the version instead of approving it. Reject the staged package, delete the chart and the image
+# (also tagged VERSION-ARCH and sha-COMMIT) in GitHub's package settings, and delete the draft release. Release the fix as the next version.
 name: Publish
 
 on:
