@@ -104,8 +104,8 @@ test('set-aside keys and records are read beside the running cluster', async () 
 
   const values = { GROUP, 12379: await freePort(), 12380: await freePort() }
   const [file, login, keys, create, records] = blocksOf(
-    'set-aside.md',
-    'Prepare a scratch member',
+    '../reference/recovery.md',
+    'Read a copy',
     values,
   )
   writeFileSync(cluster.path('scratch.yaml'), file)

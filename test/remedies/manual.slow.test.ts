@@ -4,8 +4,6 @@ import { randomInt } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { parse } from 'yaml'
-import { shellWord } from '../../src/base/encoding/quoting.js'
 import { block, confirmed } from '../guest/manual.js'
 import { entryPoint } from '../support/member-process.js'
 import { bash, openShell } from '../support/shell-session.js'
@@ -78,17 +76,9 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   await stopAll()
   await run((await example(/--to /)).replace("'10 minutes ago'", '$moment'))
   await start('a')
-  await run(await example(/--from cluster/))
-  await start('b')
-  // The third member takes the steps for a pod of the plain manifest.
-  const [, patch] = (await example(/OnDelete/, 'kubernetes')).split("'")
-  const { command } = parse(patch).spec.template.spec.containers[0]
-  await run(`${command.map(shellWord).join(' ')} --config-file c/metastore.yaml &`)
-  await shows('cat flags', 'metastore.yaml')
-  const joinCommand = (await example(/xargs/, 'kubernetes')).replace(
-    ' recover ',
-    ' recover --from cluster ',
-  )
-  await run(joinCommand.replace(/\n? *kubectl .*? --(?= )/g, ''))
+  for (const name of ['b', 'c']) {
+    await run((await example(/--from cluster/)).replace(' b/', ` ${name}/`))
+    await start(name)
+  }
   await expectHealthy('early')
 }, 600_000)

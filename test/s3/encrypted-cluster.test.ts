@@ -1,4 +1,4 @@
-// Follows docs/operations/encrypted-backups.md on a cluster of real processes.
+// Follows "Encryption" in docs/operations/backup.md on a cluster of real processes.
 
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ import { block } from '../guest/manual.js'
 import { download } from './download.js'
 import { newS3Url } from './s3-url.js'
 
-const example = (pattern: RegExp) => block('operations/encrypted-backups', pattern)
+const example = (pattern: RegExp) => block('operations/backup', pattern)
 const secret = { key: 'vault/database', value: 'correct-horse-battery' }
 
 test('a cluster changes its key, loses all volumes, and comes back', { timeout }, async () => {

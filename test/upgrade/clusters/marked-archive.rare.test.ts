@@ -1,4 +1,4 @@
-// 0.8.0 is the only release whose restores add a key to their source. Follows docs/operations/encrypted-backups.md.
+// 0.8.0 is the only release whose restores add a key to their source.
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { createSite, newKey, oldKey } from '../../archive/target/encryption/site.js'
