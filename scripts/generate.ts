@@ -5,8 +5,10 @@ import { apiPage, apiPagePath } from './generate/api-page.js'
 import { errorCodesPage, errorCodesPagePath } from './generate/error-codes-page.js'
 import { flagsPage, flagsPagePath } from './generate/flags-page.js'
 import { generate, generatedDirectories } from './generate/generate.js'
+import { metricsPage, metricsPagePath } from './generate/metrics-page.js'
 import { alertsFile, alertsPath } from './generate/monitoring/alerts.js'
 import { dashboardFile, dashboardPath } from './generate/monitoring/dashboard.js'
+import { problemsPage, problemsPagePath } from './generate/problems-page.js'
 import { routesPage, routesPagePath } from './generate/routes-page.js'
 import { settingsType, settingsTypePath } from './generate/settings-type.js'
 
@@ -32,5 +34,7 @@ for (const path of [alertsPath, dashboardPath]) {
 await writeFile(join(root, settingsTypePath), settingsType())
 await writeFile(join(root, flagsPagePath), flagsPage())
 await writeFile(join(root, errorCodesPagePath), errorCodesPage())
+await writeFile(join(root, problemsPagePath), problemsPage())
+await writeFile(join(root, metricsPagePath), await metricsPage())
 await writeFile(join(root, routesPagePath), routesPage())
 await writeFile(join(root, apiPagePath), apiPage())

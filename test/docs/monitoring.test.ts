@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { alertsFile, alertsPath } from '../../scripts/generate/monitoring/alerts.js'
 import { dashboardFile, dashboardPath } from '../../scripts/generate/monitoring/dashboard.js'
+import { problemsPage, problemsPagePath } from '../../scripts/generate/problems-page.js'
 import { problemKinds } from '../../src/domain/problems/kinds.js'
 import { alertRules } from '../support/alert-rules.js'
 import { read } from './pages.js'
@@ -18,11 +19,12 @@ test('every problem has an alert with its severity and remedy', () => {
   expect(alerts).toEqual(kinds)
 })
 
-test('the manual lists every problem and every other alert', () => {
-  const page = read('docs/operations/monitor.md')
-  const [, section = ''] = page.split(/^## Problems$/m)
-  const listed = (section.match(/^\| [*`][^|]+/gm) ?? []).flatMap((cell) => cell.match(/[\w-]+/g))
-  expect(listed.sort()).toEqual(Object.keys(problemKinds).sort())
-  const others = alertRules.filter(({ labels }) => labels.problem === undefined)
-  expect(others.filter(({ alert }) => !page.includes(`\`${alert}\``))).toEqual([])
+test('the problems page is up to date (run `npm run generate`)', () => {
+  expect(read(problemsPagePath)).toBe(problemsPage())
+})
+
+test('the problems page names every alert, without its templates', () => {
+  const page = problemsPage()
+  expect(alertRules.filter(({ alert }) => !page.includes(`\`${alert}\``))).toEqual([])
+  expect(page).not.toContain('{{')
 })

@@ -69,9 +69,13 @@ function summaryOf(id: ProblemId, { scope, title }: ProblemKind): string {
   return title + instancesWith(`metastore_problem{problem='${id}',${own}} == 1`)
 }
 
+export function alertName(id: ProblemId): string {
+  return `Metastore${id.replace(/(?:^|-)(\w)/g, (_, letter: string) => letter.toUpperCase())}`
+}
+
 function problemRule(id: ProblemId, kind: ProblemKind) {
   return {
-    alert: `Metastore${id.replace(/(?:^|-)(\w)/g, (_, letter: string) => letter.toUpperCase())}`,
+    alert: alertName(id),
     expr: conditionOf(id, kind),
     for: delayOf(id, kind),
     labels: { severity: kind.severity, problem: id },
@@ -159,6 +163,9 @@ const archiveRules = [
     },
   },
 ]
+
+/** The alerts that do not stand for a problem. */
+export const otherRules = [...scrapeRules, ...archiveRules]
 
 /** Returns the rule file. Every alert but MetastoreArchiveGap fires once per cluster, not per member. */
 export function alertsFile(): string {

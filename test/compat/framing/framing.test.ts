@@ -65,7 +65,7 @@ afterAll(async () => {
   await folder.remove()
 })
 
-/** Applies the differences that docs/reference/differences.md lists to etcd's response. */
+/** Applies the differences that src/api/http/README.md lists to etcd's response. */
 function expectedFrom(etcd: string[], transport: string, request: Request): string[] {
   if (transport === 'WebSocket') return request.responses === undefined ? [...etcd, 'close'] : etcd
   // etcd sends the newline of a long message as its own chunk, and none after a unary response.
