@@ -1,4 +1,5 @@
 import { collectDefaultMetrics, type Metric, Registry } from 'prom-client'
+import { asProgram } from '../../../base/caller.js'
 import type { Histogram } from '../../../base/collections/histogram.js'
 import { toHexId } from '../../../base/ids.js'
 import { logCounts } from '../../../base/logging/logger.js'
@@ -8,12 +9,13 @@ import { setImmediate } from '../../../base/time/timers.js'
 import type { CallCounts } from '../../../net/rpc/call-counts.js'
 import type { CallStarter, CountedMethod } from '../../../net/rpc/host.js'
 import type { ReplicatedStore } from '../../../store/index.js'
+import type { QuotaStatus } from '../../../store/store.js'
 import type { ArchiveStatus } from '../../../wire/index.js'
 import { type MemberStatuses, reportedSizes, statusNumbers } from '../../grpc/index.js'
 import type { MemberBackups } from '../member-backups.js'
 import type { Responder } from '../transport/exchange.js'
 import { certificateExpiries, problemSampler } from './problem-metrics.js'
-import { quotaGauges, quotaSamples } from './quota-metrics.js'
+import { quotaGauges, quotaSamples, unnamedQuota } from './quota-metrics.js'
 import type { PeerCounts, WorkCounts } from './work-counts.js'
 
 export interface MetricsSources {
@@ -31,6 +33,7 @@ export interface MetricsSources {
     | 'keyCount'
     | 'compactedRevision'
     | 'rules'
+    | 'auth'
   >
   readonly versions: { readonly api: string }
   readonly calls: Pick<CallStarter, 'methods'>
@@ -203,8 +206,13 @@ export class MetricsEndpoint {
     gauge('etcd_server_quota_backend_bytes', 'Storage quota in bytes, or +Inf if unlimited.', () =>
       storage().quotaBytes > 0 ? storage().quotaBytes : Number.POSITIVE_INFINITY,
     )
+    // A scrape needs no login, so it must not name prefixes that need one.
+    const quotas = (): readonly QuotaStatus[] => {
+      const all = store.rules.quotas()
+      return store.auth.status(asProgram).enabled ? [unnamedQuota(all)] : all
+    }
     for (const each of quotaGauges) {
-      gauge(each.name, each.help, () => quotaSamples(store.rules.quotas(), each))
+      gauge(each.name, each.help, () => quotaSamples(quotas(), each))
     }
     gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', () => store.keyCount)
     gauge(

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import type { QuotaStatus } from '../../../store/store.js'
 
 interface QuotaGauge {
@@ -30,6 +31,27 @@ export const quotaGauges: readonly QuotaGauge[] = [
     read: ({ writesPerSecond, waitingWrites }) => (writesPerSecond > 0 ? waitingWrites : undefined),
   },
 ]
+
+/**
+ * Reduces the quotas to one without a prefix. It has the size of the fullest, and the write rate of
+ * the one with the most waiting writes.
+ */
+export function unnamedQuota(quotas: readonly QuotaStatus[]): QuotaStatus {
+  const fullness = ({ bytes, usedBytes = 0 }: QuotaStatus): number => usedBytes / bytes
+  const [fullest] = quotas
+    .filter(({ bytes }) => bytes > 0)
+    .sort((one, other) => fullness(other) - fullness(one))
+  const [busiest] = quotas
+    .filter(({ writesPerSecond }) => writesPerSecond > 0)
+    .sort((one, other) => other.waitingWrites - one.waitingWrites)
+  return {
+    prefix: emptyBuffer,
+    bytes: fullest?.bytes ?? 0,
+    usedBytes: fullest?.usedBytes,
+    writesPerSecond: busiest?.writesPerSecond ?? 0,
+    waitingWrites: busiest?.waitingWrites ?? 0,
+  }
+}
 
 export function quotaSamples(
   quotas: readonly QuotaStatus[],

@@ -154,6 +154,23 @@ test('top and the metrics show the usage', async () => {
   ])
 })
 
+test('with authentication, the metrics show the tightest quotas and name no prefix', async () => {
+  await run(`put secret/k ${'x'.repeat(248)}`)
+  await run(`put big/k ${'x'.repeat(1000)}`)
+  await run('quota set big/ --bytes 1MiB')
+  await run('quota set secret/ --bytes 1KiB')
+  await run('quota set slow/ --writes 5')
+  await turnOnAuth(served.member.store)
+  const { text } = await served.get('/metrics')
+  expect(text).not.toMatch(/(big|secret|slow)\//)
+  expect(text.match(/^metastore_prefix_.*/gm)).toEqual([
+    'metastore_prefix_quota_bytes{prefix=""} 1024',
+    'metastore_prefix_quota_used_bytes{prefix=""} 512',
+    'metastore_prefix_quota_writes_per_second{prefix=""} 5',
+    'metastore_prefix_waiting_writes{prefix=""} 0',
+  ])
+})
+
 test('status warns about full prefixes, and names only those that the user may read', async () => {
   for (const prefix of ['ann/', 'secret/']) {
     await run(`put ${prefix}k 1`)
