@@ -1,4 +1,3 @@
-import { scaleBytes } from '../../../base/encoding/byte-units.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
 import type { Command } from '../../../wire/index.js'
@@ -76,16 +75,11 @@ function* requireRoom(
   const used = table.knownBytes(prefix) ?? (yield* countQuotaBytes(write, readable, prefix))
   table.counted(prefix, used)
   if (used + added <= limit) return
-  // With `ignoreValue`, the write's size would reveal the length of a value to a write-only user.
+  // The writer may lack read access, so the message has no sizes.
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is exceeded: ${size(used)} of ${size(limit)} are used, including history, and the write does not fit; root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix`,
+    `the quota of ${quotePrefix(prefix)} is exceeded: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix`,
   )
-}
-
-function size(bytes: number): string {
-  const { value, unit } = scaleBytes(bytes)
-  return `${Number(value.toFixed(2))} ${unit}`
 }
 
 /** The proposer must have validated these edits, under these schemas, on top of these settings. */
