@@ -187,7 +187,11 @@ async function revoke(
     held.some((other) => hasSameKeys(each, other) && each.permType === other.permType)
   const named = permissionsOf(command.flags)
   // A topic's key can have been granted as a prefix, on its own, or both.
-  const revoked = named.map((each) => (isHeld(each) ? each : narrowToTopic(each)))
+  const revoked = named.flatMap((each) => {
+    const narrow = narrowToTopic(each)
+    if (!isHeld(each)) return [narrow]
+    return isHeld(narrow) && !hasSameKeys(each, narrow) ? [each, narrow] : [each]
+  })
   for (const { key, rangeEnd } of isDryRun ? [] : revoked.filter(isHeld)) {
     await store.call(AuthService.roleRevokePermission, { role: ownRole(name), key, rangeEnd })
   }
@@ -196,13 +200,6 @@ async function revoke(
     throw new Error(
       `role ${quote(ownRole(name))} does not grant ${describe(missing)}; see \`metastore user list\``,
     )
-  }
-  const remaining = named
-    .map(narrowToTopic)
-    .filter((each) => !revoked.some((one) => hasSameKeys(one, each)) && isHeld(each))
-  if (remaining.length > 0) {
-    const warning = `warning: the user keeps ${describe(remaining)}; to revoke that too, run this command again`
-    printProblem(process.stderr, warning)
   }
   const fields = { name, permissions: revoked.map(permissionJson) }
   const change = `${describe(revoked)} from user ${quote(name)}`

@@ -108,13 +108,10 @@ test.each(['read', 'write'])(
   },
 )
 
-test('a user with both the prefix and the key is told what remains', async () => {
+test('a user with both the prefix and the key loses both at once', async () => {
   await add(`both --read ${key} --force`)
   expect((await run(`user add both --read ${key}`)).err).toContain('every topic whose name')
-  const remove = `user remove both --read ${key}`
-  expect((await run(remove)).err).toContain(`keeps read key "${key}"; to revoke that too, run`)
-  expect(await readableBy('both')).toEqual(['orders'])
-  expect(await run(remove)).toMatchObject({ code: 0, err: '' })
+  expect(await run(`user remove both --read ${key}`)).toMatchObject({ code: 0, err: '' })
   expect(await readableBy('both')).toEqual([])
 })
 
