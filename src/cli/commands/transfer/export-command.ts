@@ -53,8 +53,7 @@ export async function runExport(
     if (flags[name] !== undefined && flags.from === undefined)
       throw configurationError(`--${name} requires --from`)
   }
-  const warn = (message: string) => printProblem(process.stderr, `warning: ${message}`)
-  if (path !== undefined) return exportToFile(new OutputFile(path, warn), command, process)
+  if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
   const needsKeys = isGiven(flags.required) && requiredPrefixes(flags, command.operands).length > 0
   const isWhole = flags.format === 'raw' || command.operands.length > 1 || needsKeys
   if (isWhole || flags.expand) await printContent(command, process)

@@ -12,11 +12,9 @@ export type Check = (candidate: string) => Promise<void>
 /** A file that another program reads, and that someone else may have created. */
 export class OutputFile {
   readonly path: string
-  readonly #warn: (message: string) => void
 
-  constructor(path: string, warn: (message: string) => void = () => {}) {
+  constructor(path: string) {
     this.path = path
-    this.#warn = warn
   }
 
   /**
@@ -48,12 +46,11 @@ export class OutputFile {
   /** Replaces the file atomically, keeping its mode, owner and ACL. A failure leaves it as it was. */
   async replace(content: Buffer, check?: Check): Promise<void> {
     const { target, old } = await this.locate()
-    let keepsAcl = true
     try {
       await publishFile(target, content, {
         check: async (candidate) => {
           if (old !== undefined) await requireOwner(old, candidate)
-          if (old !== undefined && mayHaveAcl(old)) keepsAcl = await copyAcl(target, candidate)
+          if (old !== undefined && mayHaveAcl(old)) await requireAcl(target, candidate)
           await check?.(candidate)
         },
       })
@@ -62,8 +59,6 @@ export class OutputFile {
       const problem = 'a mounted file cannot be replaced atomically; mount its directory instead'
       throw new Error(problem, { cause })
     }
-    if (keepsAcl) return
-    this.#warn(`${this.path} has lost its ACL, which changes who can read it; set it in --reload`)
   }
 }
 
@@ -91,4 +86,10 @@ async function requireOwner({ uid, gid, mode }: Stats, candidate: string): Promi
   const own = await stat(candidate)
   if ((own.uid === uid && own.gid === gid) || (mode & 0o444) === 0o444) return
   throw new Error(`cannot keep its owner ${uid}:${gid}; run as that user or as root`)
+}
+
+/** Without the ACL, its users would lose access, and on Linux the file's group would gain theirs. */
+async function requireAcl(target: string, candidate: string): Promise<void> {
+  if (await copyAcl(target, candidate)) return
+  throw new Error('cannot keep its ACL; install GNU cp, or remove the ACL and use a group')
 }

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import * as fs from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
 import { runHook } from '../../../../src/cli/commands/transfer/shell-hook.js'
 import { connectStore } from '../../../../src/client/index.js'
@@ -79,6 +79,20 @@ test('writes through links, keeps the mode, and rejects what is not a file', asy
   expect(fs.statSync(path('real')).mode & 0o777).toBe(0o664)
   expect((await write(path('no/file'))).err).toContain('its directory does not exist')
   expect((await write(path('.'))).err).toContain('not a regular file')
+})
+
+test('keeps the old file if the new one would lose its ACL', async () => {
+  const { run, put, path, read, list } = await start()
+  await put('key', 'new')
+  fs.writeFileSync(path('out'), 'old')
+  fs.chmodSync(path('out'), 0o640)
+  // As on a system whose `ls` reports an ACL, and which has no GNU cp.
+  fs.writeFileSync(path('ls'), '#!/bin/sh\necho -rw-r-----+\n', { mode: 0o700 })
+  vi.stubEnv('PATH', path(''))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const result = await run('key', '--format', 'raw', '--output', path('out'))
+  expect(result).toMatchObject({ code: 1, err: expect.stringContaining('cannot keep its ACL') })
+  expect([list(), read('out')]).toEqual([['ls', 'out'], 'old'])
 })
 
 test('keeps the old file after a failed check, without keys, or for a conflict', async () => {
