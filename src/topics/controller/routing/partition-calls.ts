@@ -141,7 +141,10 @@ export class PartitionCalls {
         }
         return attempt(send)
       }
-      return this.#askLeader(called, options, ask, waitMs)
+      if (!this.#mayBeReplaced(called)) return this.#askLeader(called, options, ask, waitMs)
+      // A full disk can also keep this member from learning of its successor. Then this fails.
+      const refreshed = this.#parts.refresh(topic, options)
+      return refreshed.then(() => this.#askLeader(called, options, ask, waitMs))
     }
     return new BudgetedReads(this.#parts.memory, askLeader, request, options)
   }
@@ -211,6 +214,16 @@ export class PartitionCalls {
         if (source.aborted) throw source.reason
       }
     })
+  }
+
+  /** Whether this member is the recorded leader, but has left its group for lack of space. */
+  #mayBeReplaced({ topic, partition }: PartitionName): boolean {
+    const { groups, metadata, memberId } = this.#parts.broker
+    const topicId = metadata.topics.get(topic)?.id
+    if (topicId === undefined || metadata.leaderOf(topic, partition)?.leaderId !== memberId)
+      return false
+    const status = groups.status(groupIdOf(topicId, partition))
+    return status?.isRetired === true && status.replicas.length > 1
   }
 
   /** A connected local replica is more current than the metadata. */

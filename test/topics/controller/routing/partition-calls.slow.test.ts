@@ -95,10 +95,10 @@ test('an append that times out on the disk has an unknown outcome', async () => 
 })
 
 /** Fills member 1's disk and waits for its partitions to detect it. */
-async function fillDisk(topic: SimulatedTopic): Promise<void> {
+async function fillDisk(topic: SimulatedTopic, directory = partitionsDirectory): Promise<void> {
   const full = Object.assign(new Error('full'), { code: 'ENOSPC' })
   topic.disk(1n).failure = (operation, path) =>
-    operation === 'write' && path.startsWith(partitionsDirectory) ? full : undefined
+    operation === 'write' && path.startsWith(directory) ? full : undefined
   await topic.append('two', 1n, { producerId: 1n }).catch(() => {})
   await topic.clock.advance(5_000)
 }
@@ -108,6 +108,14 @@ test('a member with a full disk routes to the new leaders', async () => {
   await fillDisk(topic)
   await topic.append('two', 1n, { producerId: 1n })
   expect(await topic.read()).toEqual(['two'])
+})
+
+test('a former leader that cannot store the change of leader serves no reads', async () => {
+  const topic = await SimulatedTopic.withReplicas(3)
+  await fillDisk(topic, '')
+  await topic.append('two', 2n, { producerId: 1n })
+  expect(await topic.read(2n)).toEqual(['two'])
+  await expect(topic.read(1n)).rejects.toMatchObject({ code: 'no-leader' })
 })
 
 test('the only replica can be read when its disk is full', async () => {
