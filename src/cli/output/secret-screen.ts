@@ -21,14 +21,17 @@ export class SecretScreen {
   readonly #isRequested: boolean
   #hasMasked = false
 
-  /** @throws MetastoreError `configuration-invalid` */
-  constructor(flags: SecretFlags, { stderr }: CommandProcess) {
+  /**
+   * @param isDataSource Whether the output exists to deliver values, so that only `--mask-secrets` masks it.
+   * @throws MetastoreError `configuration-invalid`
+   */
+  constructor(flags: SecretFlags, { stderr }: CommandProcess, isDataSource = false) {
     this.#isRequested = flags['mask-secrets']
     if (this.#isRequested && flags['show-secrets']) {
       throw configurationError('choose either --mask-secrets or --show-secrets')
     }
     this.#stderr = stderr
-    this.#isActive = !flags['show-secrets']
+    this.#isActive = this.#isRequested || !(isDataSource || flags['show-secrets'])
   }
 
   mask(change: CopyChange): Change {

@@ -41,7 +41,8 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
-  const secrets = new SecretScreen(command.flags, process)
+  // Scripts read previous values from the JSON.
+  const secrets = new SecretScreen(command.flags, process, isJson)
   return withStore(command, process, async (store) => {
     let [printed, lastRevision, currentRevision] = [0, 0, 0]
     for await (const { header, events, infos } of pagesOf(store, request, limit)) {
