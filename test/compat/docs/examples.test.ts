@@ -30,7 +30,6 @@ const blocksNotRun = {
   ],
   'docs/guides/configuration.md': ['metastore put edge/nginx.conf', waitingImport],
   'docs/guides/rollouts.md': [waitingImport],
-  'docs/guides/import-export.md': ['consul kv export'],
 }
 /** The first starts the server for every page below; the second is what CI runs. */
 const readmeCommands = ['npm ci && npm start', 'npm test']
