@@ -336,7 +336,7 @@ groups:
           severity: warning
           problem: backup-gap
         annotations:
-          summary: Some history cannot be restored
+          summary: Some revisions cannot be restored
           description: See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.
       - alert: MetastoreBackupMissing
         expr: max by (job, namespace) (metastore_problem{problem="backup-missing"} == 1)
@@ -372,7 +372,7 @@ groups:
           severity: critical
           problem: recovery-ignored
         annotations:
-          summary: The backup records a recovery that did not replace this cluster
+          summary: The backup has the marker of a recovery that did not replace this cluster
           description: "If a rehearsal or a copy has used this backup, run `metastore accept recovery-ignored --config-file FILE` on a member's machine, which gives up nothing. If the status then reports backup-not-current, run \"metastore accept backup-not-current --config-file FILE\". If the recovery was real, two clusters are serving: stop all members of the one that you give up, and on each of their machines, run: `metastore recover --config-file FILE --from cluster`"
       - alert: MetastoreBackupUnused
         expr: max by (job, namespace) (metastore_problem{problem="backup-unused"} == 1)

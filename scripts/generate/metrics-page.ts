@@ -12,7 +12,7 @@ Look up what a member exports on \`/metrics\`. [Monitor](../operations/monitor.m
 curl localhost:2379/metrics
 \`\`\`
 
-Metrics need no login. They name no key, topic or user, but they do name the prefixes that have a quota. A histogram's buckets also have the label \`le\`.
+Metrics need no login, so they name no key, topic or user. A histogram's buckets also have the label \`le\`.
 `
 
 const sections = [
@@ -24,6 +24,7 @@ const sections = [
 - The labels of \`metastore_problem\` are the ID and the severity of a [problem](problems.md).
 - \`metastore_backup_encrypted\` has no series during the problem \`backup-key\`.
 - \`prefix\` is in hex, such as \`0xff2f\`, if it is not UTF-8.
+- With authentication, \`prefix\` is empty. The gauges then describe the fullest quota, and the rate limit with the most waiting writes. \`metastore quota list\` has the names.
 - After a start or a compaction, \`metastore_prefix_quota_used_bytes\` is absent or outdated until the member has counted the usage.`,
   },
   {

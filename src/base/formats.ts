@@ -119,7 +119,7 @@ const storedFormats = {
   /** The field `member` in that report. Earlier releases ignore it, and any other version counts as absent. */
   fleetMember: { name: 'fleet member', introducedIn: { 1: '0.11.0' } },
   /** A key of `run --on-change rolling`. Version 1 is converted when it is read, and replaced at the next change. */
-  rolloutRecord: { name: 'rollout record', introducedIn: { 1: '0.9.0', 2: '0.11.0' } },
+  rolloutRecord: { name: 'rollout state', introducedIn: { 1: '0.9.0', 2: '0.11.0' } },
 } as const satisfies Record<string, StoredFormat>
 
 export type FormatKind = keyof typeof storedFormats

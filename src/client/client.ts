@@ -274,7 +274,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
   /**
    * Yields the changes of a key or prefix with their time and author, newest revision first. Before
    * the compacted revision, only the last change of each key that existed then is known. Leaves out
-   * rollout records, unless the target is one or its `.rollout/` folder.
+   * rollout state keys, unless the target is one or its `.rollout/` folder.
    */
   history(
     target: string | { readonly prefix: string },

@@ -34,7 +34,7 @@ export interface CompareResult<Value> {
   /** In byte order, from the first prefix to the second. `key` is the name without the prefix. */
   readonly changes: Omit<KeyDifference<Value>, 'leased'>[]
   readonly unchanged: number
-  /** The keys that are leased, or hold consumer offsets or a rollout record. */
+  /** The keys that are leased, or hold consumer offsets or rollout state. */
   readonly skippedKeys: string[]
   /** The revision that was read. Pass it to a copy or move as `ifUnchangedSince`. */
   readonly revision: number
@@ -59,7 +59,7 @@ export interface CopyResult {
   readonly changes: Pick<KeyDifference<unknown>, 'type' | 'key'>[]
   /** The number of destination keys that already had the value. */
   readonly unchanged: number
-  /** The keys that are leased, or hold consumer offsets or a rollout record. */
+  /** The keys that are leased, or hold consumer offsets or rollout state. */
   readonly skippedKeys: string[]
   /** The new revision, or the one that was read if nothing was written. */
   readonly revision: number

@@ -76,7 +76,7 @@ export interface KeyDifference<Value> {
   readonly before: Entry<Value> | undefined
   /** Undefined if the key was deleted, or its value is malformed and was reported. */
   readonly after: Entry<Value> | undefined
-  /** A rollback skips the key: it is leased at either point, it is a rollout record, or its consumer offsets still exist or lost their topic. */
+  /** A rollback skips the key: it is leased at either point, it holds rollout state, or its consumer offsets still exist or lost their topic. */
   readonly leased: boolean
 }
 
@@ -107,7 +107,7 @@ export interface RollbackResult {
   readonly recreated: number
   /** The number of added keys that were deleted. */
   readonly deleted: number
-  /** The number of keys that were skipped because they are leased, or hold consumer offsets or a rollout record. */
+  /** The number of keys that were skipped because they are leased, or hold consumer offsets or rollout state. */
   readonly skipped: number
   /** The first of the skipped keys. */
   readonly skippedKeys: string[]

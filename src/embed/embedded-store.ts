@@ -179,7 +179,7 @@ export interface EmbeddedHistory extends ProgramHistory {
   diff(request: MessageInit<DiffRequest>, options?: CallOptions): Promise<DiffResponse>
   /**
    * Restores a range to an earlier revision, in one new revision. Skips leased keys, rollout
-   * records, existing consumer offsets and topic metadata.
+   * state, existing consumer offsets and topic metadata.
    * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
    * and of other writes
    */

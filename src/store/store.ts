@@ -254,7 +254,7 @@ export interface StoreHistory {
   revision(request: RevisionRequest, options: CallerOptions): Promise<RevisionResponse>
   /**
    * Restores a range to an earlier revision, in one new revision. Skips leased keys, rollout
-   * records, existing consumer offsets and topic metadata. Needs write permission on the whole range.
+   * state, existing consumer offsets and topic metadata. Needs write permission on the whole range.
    * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
    * and of other writes
    */

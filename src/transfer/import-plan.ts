@@ -68,7 +68,7 @@ const requestOverheadBytes = 256
  * Compares a file with the store. A key that was exported with a lease is skipped, because its copy
  * would never expire. Like a rollback, pruning skips any key that belongs to a client,
  * now or in the file. A configuration file that names a leased key changes its value. Consumer
- * offsets are written only if they are lost, and a rollout record never is.
+ * offsets are written only if they are lost, and a rollout state key never is.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, the prune needs `force`, or an entry fits
  * no transaction

@@ -154,7 +154,7 @@ test('escapes a right-to-left override in Changes and in the undo dialog', async
   expect(await page.locator('body').innerText()).not.toContain('\u202e')
 })
 
-test('hides a rollout record, and skips it in an undo and a rollback', async () => {
+test('hides a rollout state key, and skips it in an undo and a rollback', async () => {
   const record = 'shop/instances/.rollout/0123456789abcdef/record'
   await using served = await serveKeys({ 'shop/color': 'red', 'shop/size': '1', [record]: 'kept' })
   const phone = { viewport: { width: 360, height: 740 } }
@@ -162,7 +162,7 @@ test('hides a rollout record, and skips it in an undo and a rollback', async () 
   const { page } = visitor
   await group(page, 3).waitFor()
   expect(await group(page, 4).count()).toBe(0)
-  await page.getByLabel('Show leased keys and rollout records').check()
+  await page.getByLabel('Show leased keys and rollout state').check()
   expect(await page.locator('header.title').evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(
     0,
   )
@@ -171,8 +171,8 @@ test('hides a rollout record, and skips it in an undo and a rollback', async () 
   await dialog.getByText('Nothing to undo: these keys belong to their clients.').waitFor()
   await dialog.getByRole('button', { name: 'Cancel' }).click()
   await group(page, 2).getByRole('button', { name: 'Roll back to this point' }).click()
-  await dialog.getByText('1 rollout record will be skipped').waitFor()
+  await dialog.getByText('1 rollout state key will be skipped').waitFor()
   await dialog.getByRole('button', { name: 'Delete 1 key' }).click()
-  await page.getByText('Rolled back 1 key to revision 2. Skipped 1 rollout record.').waitFor()
+  await page.getByText('Rolled back 1 key to revision 2. Skipped 1 rollout state key.').waitFor()
   expect(await values(served)).toEqual(['shop/color=red', `${record}=kept`])
 })

@@ -250,7 +250,7 @@ test('a rollout shows its stage, the time left and the cause of a halt', async (
 
   await client.put(`${hostile}password`, 'new')
   await record(await read(), { name: 'halted', cause: 'failed', failure })
-  await passTimeUntil(notice.getByText('Possible causes'))
+  await passTimeUntil(notice.getByText('Possibly bad changes'))
   expect(await notice.getByRole('button').count()).toBe(0)
 })
 

@@ -83,7 +83,7 @@ test.each(['json', 'yaml'])('a folder survives a %s export in read-only mode', a
   await page.getByText(`copy as ${format}`).waitFor()
 })
 
-test('a rollout record is neither exported nor pruned', async () => {
+test('a rollout state key is neither exported nor pruned', async () => {
   const record = '.rollout/0123456789abcdef/record'
   await put('fleet/color', 'red')
   await put(`fleet/${record}`, 'kept')
@@ -96,7 +96,7 @@ test('a rollout record is neither exported nor pruned', async () => {
   const { dialog, choose } = await openImport(page, 'fleet/')
   await choose('fleet.json', '{"color":"blue"}')
   await dialog.getByLabel('Prune').check()
-  await dialog.getByText('1 rollout record skipped').waitFor()
+  await dialog.getByText('1 rollout state key skipped').waitFor()
   await dialog.getByRole('button', { name: 'Apply 1 change' }).click()
   await page.getByText('Imported 1 change.').waitFor()
   expect(await stored('fleet')).toEqual({ color: 'blue', [record]: 'kept' })

@@ -5,9 +5,9 @@ import { read } from './pages.js'
 const [, firstPart] = read('docs/README.md').split(/^## /m)
 const pages = [...firstPart.matchAll(/^- \[.*\]\((.*)\)$/gm)].map(([, path]) => join('docs', path))
 
-test('the index starts with a short manual of fourteen pages', () => {
+test('the index starts with a short manual of thirteen pages', () => {
   expect(firstPart).toMatch(/^Short manual\n/)
-  expect(new Set(pages).size).toBe(14)
+  expect(new Set(pages).size).toBe(13)
 })
 
 test('the short manual has under 11,500 words (move detail to an optional page)', () => {

@@ -255,7 +255,7 @@ describe('in production', () => {
     await expectJobRuns()
   })
 
-  test('stopped instances leave nothing behind but their rollout record', async () => {
+  test('stopped instances leave nothing behind but their rollout state key', async () => {
     await Promise.all(instances().map(stopInstance))
     await using client = connectAs('admin')
     for (const prefix of ['locks', 'state/production/addresses']) {

@@ -161,7 +161,7 @@ test('a topic that may not be read counts as existing, but any other failure is 
 })
 
 test.each([undefined, 'same', 'other'])(
-  'an import neither writes nor guards a rollout record whose value is %s',
+  'an import neither writes nor guards a rollout state key whose value is %s',
   (value) => {
     const key = 'a/.rollout/0123456789abcdef/record'
     const file = { prefix: 'a/', isDump: true, entries: [{ key, value: 'same' }] }

@@ -1,5 +1,5 @@
 // Usage: npx tsx test/upgrade/record-rollout-rollback.ts
-// Records how this release rolls back a prefix that has a rollout record.
+// Records how this release rolls back a prefix that has a rollout state key.
 import { Metastore } from '../../src/embed/metastore.js'
 import { thisRelease } from '../../src/store/mvcc/index.js'
 import { temporaryFolder } from '../support/temporary-folder.js'

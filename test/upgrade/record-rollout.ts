@@ -1,5 +1,5 @@
 // Usage: npx tsx test/upgrade/record-rollout.ts
-// Records a rollout record and a rolling instance's report that have every field.
+// Records a rollout state key and a rolling instance's report that have every field.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { currentFormat } from '../../src/base/formats.js'

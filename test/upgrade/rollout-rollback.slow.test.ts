@@ -6,7 +6,7 @@ import { unpackFixture } from './fixture.js'
 test.each([
   ['0.9.0', undefined],
   ['0.10.0', '{}'],
-])('a rollback over a rollout record replays as %s applied it', async (version, record) => {
+])('a rollback over a rollout state key replays as %s applied it', async (version, record) => {
   await using folder = await temporaryFolder('upgrade')
   unpackFixture(`rollout-rollback-${version}`, 'memory', folder.path)
   await using server = await createMetastore({ dataDirectory: folder.path, engine: 'memory' })

@@ -39,7 +39,7 @@ test.each([
   expect(parseRecord(text, 20)).toEqual({
     record: { prefixes: ['web/'], stable, trial, invited: [], wave: [] },
   })
-  expect(parseRecord(text, 2)).toEqual({ problem: 'a rollout record from another cluster' })
+  expect(parseRecord(text, 2)).toEqual({ problem: 'rollout state from another cluster' })
 })
 
 test.each(['rollout', 'rollout-0.10.0'])(

@@ -44,6 +44,7 @@ function exampleSources(): MetricsSources {
     clusterVersion: () => '3.7.0',
     budget: ones({ responses: ones() }),
     operations: ones({ succeeded: () => 1, applyDurations }),
+    auth: { status: () => ({ enabled: false }) },
     rules: { quotas: () => [ones({ prefix: Buffer.from('a/') })] },
   })
   const statuses = {

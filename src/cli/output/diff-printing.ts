@@ -56,7 +56,7 @@ export function describeChange({ key, before, after }: Change): string {
 /** Returns the diff line for a key that is left to its client. */
 export function describeSkipped(key: ByteString): string {
   const reason = isNamedLikeOffsets(key) ? 'consumer offsets' : 'attached to a lease'
-  return `! ${describeKey(key)} is skipped: ${isRecordKey(key) ? 'rollout record' : reason}`
+  return `! ${describeKey(key)} is skipped: ${isRecordKey(key) ? 'rollout state' : reason}`
 }
 
 /** Counts changes as they stream past, and prints as `2 added, 1 changed, 0 deleted`. */

@@ -141,6 +141,6 @@ export const waitFlags = [
   flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 5m)'),
   flag(
     '--undo-on-reject',
-    'With --wait, undo a rejected change if it is certainly the cause, and still exit with code 1',
+    'With --wait, undo a rejected change if it is certainly the bad one, and still exit with code 1',
   ),
 ]

@@ -47,7 +47,7 @@ export const runDefinition = {
     flag('--schema <file>', 'JSON Schema that the merged keys must match'),
     flag(
       '--kill-timeout <duration>',
-      'Time between SIGTERM and SIGKILL (default: 10s in a restart, unlimited in a stop)',
+      'Time between SIGTERM and SIGKILL in a restart (default: 10s). In a stop, it limits only leftover processes',
     ),
     flag('--cache-file <path>', 'Save the keys here, and start from them during an outage'),
     flag(

@@ -18,7 +18,7 @@ export function belongsToClient(entry: KeyVersion | undefined): boolean {
   return entry?.isLeased === true || isBookkeeping(entry)
 }
 
-/** Whether a key is one that a client keeps without a lease: a rollout record or consumer offsets. */
+/** Whether a key is one that a client keeps without a lease: a rollout state key or consumer offsets. */
 export function isBookkeeping(entry: KeyVersion | undefined): boolean {
   return entry !== undefined && (isRecordKey(entry.key.toString()) || holdsOffsets(entry))
 }
@@ -28,12 +28,12 @@ export function mayBeBookkeeping(key: string): boolean {
   return isRecordKey(key) || isNamedLikeOffsets(key)
 }
 
-/** Whether a key is a rollout record. The name decides, because a fleet replaces a damaged value. */
+/** Whether a key is a rollout state key. The name decides, because a fleet replaces a damaged value. */
 export function isRecordKey(key: string): boolean {
   return /\.rollout\/[\da-f]{16}\/record$/.test(key)
 }
 
-/** Exports and lists of changes leave out a rollout record, unless the selected key or prefix asks for it. */
+/** Exports and lists of changes leave out a rollout state key, unless the selected key or prefix asks for it. */
 export function isHiddenRecord(key: string, selected: string): boolean {
   return isRecordKey(key) && !/\.rollout(\/[\da-f]*|\/[\da-f]{16}\/\w*)?$/.test(selected)
 }
@@ -82,9 +82,9 @@ export function countClientKeys(
   keys: readonly string[],
   counted: (count: number, noun: string) => string,
 ): string {
-  const counts = { 'leased key': 0, 'consumer offset key': 0, 'rollout record': 0 }
+  const counts = { 'leased key': 0, 'consumer offset key': 0, 'rollout state key': 0 }
   for (const key of keys) {
-    if (isRecordKey(key)) counts['rollout record']++
+    if (isRecordKey(key)) counts['rollout state key']++
     else counts[isNamedLikeOffsets(key) ? 'consumer offset key' : 'leased key']++
   }
   return Object.entries(counts)

@@ -34,7 +34,7 @@ export const historyVersion = '0.3.0'
 /** The first version that records clock glitches, after which revision times can decrease. */
 export const clockGlitchVersion = '0.4.0'
 
-/** The first version whose rollback skips rollout records. */
+/** The first version whose rollback skips rollout state keys. */
 export const rolloutRecordsVersion = '0.10.0'
 
 /** The first version that can limit a transaction's scans when it applies it. */

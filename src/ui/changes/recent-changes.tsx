@@ -32,7 +32,7 @@ export function RecentChanges() {
       <header class="title">
         <h1>Changes</h1>
         <CheckField
-          label="Show leased keys and rollout records"
+          label="Show leased keys and rollout state"
           checked={showsLeased}
           onChange={setShowsLeased}
         />
@@ -58,7 +58,7 @@ export function RecentChanges() {
       {isLoaded && error === undefined && changes.length === 0 && (
         <p class="hint">
           {isFiltered ? describeNoMatch(nextBefore) : 'No changes since the last compaction.'}
-          {!showsLeased && ' Leased keys and rollout records are hidden.'}
+          {!showsLeased && ' Leased keys and rollout state are hidden.'}
         </p>
       )}
       <RevisionList changes={changes} folder={folder} />

@@ -49,7 +49,7 @@ async function readPage(server: Server, folder: Bytes, request: ChangesRequest):
   return merged(pages)
 }
 
-/** Returns all readable keys that a revision changed, except leased keys and rollout records. */
+/** Returns all readable keys that a revision changed, except leased keys and rollout state keys. */
 export async function readRevisionKeys(server: Server, revision: string): Promise<Bytes[]> {
   const request = {
     since_revision: Number(revision) - 1,

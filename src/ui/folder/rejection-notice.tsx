@@ -57,10 +57,10 @@ export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeP
           )}
         </>
       ) : (
-        <Changes label="Possible causes" changes={suspects} />
+        <Changes label="Possibly bad changes" changes={suspects} />
       )}
       <Changes label="Held up too" changes={heldUp} />
-      {error !== undefined && `Cannot find the cause: ${error.message}.`}
+      {error !== undefined && `Cannot find the bad change: ${error.message}.`}
       {halt !== undefined && (
         <>
           <br />

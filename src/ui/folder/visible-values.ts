@@ -46,7 +46,7 @@ export class VisibleValues {
     return this.#error
   }
 
-  /** Whether an instance report or a rollout record has been in view. */
+  /** Whether an instance report or a rollout state key has been in view. */
   get hasReports(): boolean {
     return this.#hasReports
   }

@@ -102,7 +102,7 @@ export interface RollbackOutcome {
   /** The number of keys that were written or deleted. */
   readonly changed: number
   readonly skipped: number
-  /** How many of the skipped keys the response names as rollout records. */
+  /** How many of the skipped keys the response names as rollout state keys. */
   readonly skippedRecords: number
   /** Undefined if nothing changed. */
   readonly undo: Rollback | undefined

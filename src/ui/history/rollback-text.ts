@@ -45,7 +45,7 @@ export function describeOutcome({ target }: Rollback, outcome: RollbackOutcome):
   const kinds = [
     skipped > skippedRecords &&
       formatCounted(skipped - skippedRecords, 'leased or consumer offset key'),
-    skippedRecords > 0 && formatCounted(skippedRecords, 'rollout record'),
+    skippedRecords > 0 && formatCounted(skippedRecords, 'rollout state key'),
   ].filter((text) => text !== false)
   return skipped === 0 ? done : `${done} Skipped ${kinds.join(' and ')}.`
 }

@@ -18,7 +18,7 @@ export async function reportOf(client, isReady = (_report) => true) {
   return report
 }
 
-/** The only rollout record under `instances/`, as it is stored. */
+/** The only rollout state key under `instances/`, as it is stored. */
 export async function recordOf(client) {
   const [entry] = await client.list('instances/.rollout/')
   return entry && JSON.parse(entry.value)

@@ -242,7 +242,7 @@ export class Operator {
     }
   }
 
-  /** The manual's "Choose between two histories". */
+  /** The manual's "Choose between two timelines". */
   async #keep(names: readonly string[]): Promise<void> {
     const { site } = this
     const leader =

@@ -146,7 +146,7 @@ test('a rollback restores the offsets that its preview showed, while other consu
 
 const record = bytes('kz/.rollout/0123456789abcdef/record')
 
-test('a rollback skips a rollout record, whose writes do not outdate a preview', async () => {
+test('a rollback skips a rollout state key, whose writes do not outdate a preview', async () => {
   await using setup = await start()
   const { cluster, history } = setup
   const save = (value) => cluster.wait(cluster.store(1n).put({ key: record, value: bytes(value) }))
@@ -158,7 +158,7 @@ test('a rollback skips a rollout record, whose writes do not outdate a preview',
   expect(await rollback(6, 7)).toMatchObject({ recreated: 1, deleted: 1, skipped: 0 })
 })
 
-test('a list that skips leased keys also skips rollout records', async () => {
+test('a list that skips leased keys also skips rollout state keys', async () => {
   await using setup = await start()
   const { cluster, history } = setup
   await cluster.wait(cluster.store(1n).put({ key: record }))

@@ -65,7 +65,7 @@ async function* follow(
       const rest = Array.isArray(parts) ? parts.filter(({ last }) => last.index > at.index) : []
       if (rest[0] === undefined || !continues(rest[0], at)) {
         failed.add(segmentKey(id))
-        yield Array.isArray(parts) ? `${segmentKey(id)} belongs to another history` : parts.message
+        yield Array.isArray(parts) ? `${segmentKey(id)} belongs to another timeline` : parts.message
         break
       }
       for (const part of rest) {

@@ -36,7 +36,7 @@ export interface UndoOptions {
 }
 
 const uncertainAdvice = {
-  advice: 'It is uncertain which change is at fault. Undo the bad one among these candidates:',
+  advice: 'It is uncertain which change is at fault. Undo the bad one among these:',
 }
 const stableAdvice = {
   advice: "These are the stable values, so there is no change to undo; check the program's log.",
@@ -55,7 +55,7 @@ const offsetsAdvice = {
   advice: "The key holds a consumer's offsets, which an undo skips; make the schema ignore it.",
 }
 const recordAdvice = {
-  advice: 'The key is a rollout record, which an undo skips; make the schema ignore it.',
+  advice: 'The key holds rollout state, which an undo skips; make the schema ignore it.',
 }
 const importAdvice = {
   advice: 'This server has no undo; revert the change in your settings file and import it again.',

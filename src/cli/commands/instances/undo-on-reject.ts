@@ -32,10 +32,10 @@ export async function undoRejected(
     if (halt !== undefined && halt !== 'failed') problems.add(`not undone: ${doubts[halt]}`)
     else if (change?.wroteNothing) problems.add('not undone: an import undoes only what it wrote')
     else if (isCommand && change && undo.revision !== change.revision)
-      problems.add(`not undone: the cause is revision ${undo.revision}, not this change`)
+      problems.add(`not undone: the bad change is revision ${undo.revision}, not this one`)
     else if (isCommand && diagnosis?.isCertain) undos.set(undo.revision, undo)
     else if (isCommand || diagnosis?.culprit.kind === 'candidates')
-      problems.add('not undone: the cause is not certain')
+      problems.add('not undone: it is uncertain which change is bad')
     else problems.add('not undone: no single undo is available')
   }
   const revisions = new Map<number, number>()

@@ -52,7 +52,7 @@ export function verdictOf(
 export function checkProblem(survey: InstanceSurvey, prefix: string): string | undefined {
   const { instances, departed, fleets } = survey
   return instances.length + departed.length + fleets.length === 0
-    ? `nothing to check: ${quote(prefix)} has no reports and no rollout record; check the prefix`
+    ? `nothing to check: ${quote(prefix)} has no reports and no rollout state; check the prefix`
     : haltProblem(survey)
 }
 

@@ -1,4 +1,4 @@
-// What rollout records add to the reports. It does no I/O. Also runs in the browser.
+// What the rollout state adds to the reports. It does no I/O. Also runs in the browser.
 
 import { type InstanceReport, isSameMark, type SettingsState } from './instance-report.js'
 import { type Instance, isUpToDate, type StoredPrefix } from './instance-state.js'

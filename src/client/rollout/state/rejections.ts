@@ -1,4 +1,4 @@
-// Lists the rejections in a survey, from reports and from rollout records. Also runs in the browser.
+// Lists the rejections in a survey, from reports and from the rollout state. Also runs in the browser.
 
 import { hasSamePrefixes, isMember, reportFolderOf } from './fleets.js'
 import type { Rejection } from './instance-report.js'

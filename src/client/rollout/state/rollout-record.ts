@@ -106,7 +106,7 @@ export function encodeRecord(record: RolloutRecord): string {
  */
 export function parseRecord(text: string, writtenAt: number): ParsedRecord {
   const json = text.length <= recordLimits.length ? parseJson(text) : undefined
-  const damaged = { problem: 'damaged rollout record' }
+  const damaged = { problem: 'damaged rollout state' }
   if (!isObject(json) || !isCount(json.format) || !isListOf(json.prefixes, isText)) {
     return newerThan(json) ?? damaged
   }
@@ -118,7 +118,7 @@ export function parseRecord(text: string, writtenAt: number): ParsedRecord {
   return [record.stable, record.trial?.version].some(
     (each) => each && each.state.revision >= writtenAt,
   )
-    ? { problem: 'a rollout record from another cluster' }
+    ? { problem: 'rollout state from another cluster' }
     : { record: normalized(record) }
 }
 

@@ -45,7 +45,7 @@ export interface InstanceSurvey {
   readonly instances: readonly Instance[]
   /** The last reports of instances that have stopped, unless they are among `instances`. */
   readonly departed: readonly Instance[]
-  /** Those that have a rollout record. */
+  /** Those that have a rollout state key. */
   readonly fleets: readonly Fleet[]
   readonly skipped: Reports['skipped']
 }

@@ -35,7 +35,7 @@ export const backupKinds = {
   'backup-gap': {
     severity: 'warning',
     scope: 'cluster',
-    title: 'Some history cannot be restored',
+    title: 'Some revisions cannot be restored',
     remedy:
       "See what remains with `metastore snapshot list BACKUP_URL --verify`, and the cause in the member's log. This clears after an hour.",
   },
@@ -61,7 +61,7 @@ export const backupKinds = {
   'recovery-ignored': {
     severity: 'critical',
     scope: 'cluster',
-    title: 'The backup records a recovery that did not replace this cluster',
+    title: 'The backup has the marker of a recovery that did not replace this cluster',
     remedy: [
       advise('delete-rehearsal-marks'),
       advise('reclaim-rehearsed-backup'),

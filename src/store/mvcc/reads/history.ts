@@ -104,7 +104,7 @@ export interface HistoryScan {
   readonly toRevision: number
   /** Also visits the compacted changes that are still stored, instead of failing. */
   readonly includesCompacted?: boolean
-  /** Treats the events of rollout records, and those for which {@link isLeasedChange} holds, as unwanted. */
+  /** Treats the events of rollout state keys, and those for which {@link isLeasedChange} holds, as unwanted. */
   readonly skipsLeased?: boolean | undefined
   /** Also gets the unwanted events that had to be read, so that it can limit the work. */
   readonly visit: (event: Event, sub: number, isWanted: boolean) => boolean

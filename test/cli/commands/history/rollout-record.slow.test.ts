@@ -25,13 +25,13 @@ test.each([
   'import - --prefix shop/ --prune',
   'rollback shop/ --to 1 --yes --force',
   'undo 3 --yes',
-])('%s skips the rollout record', async (line) => {
-  expect(await output(`${line} --dry-run`)).toContain(`! ${record} is skipped: rollout record`)
-  expect(await output(line)).toContain('1 rollout record')
+])('%s skips the rollout state key', async (line) => {
+  expect(await output(`${line} --dry-run`)).toContain(`! ${record} is skipped: rollout state`)
+  expect(await output(line)).toContain('1 rollout state key')
   expect(await output(`get ${record}`)).toContain('bookkeeping')
 })
 
-test('the rollout record is no drift, breaks no schema and is in no exported file', async () => {
+test('the rollout state key is no drift, breaks no schema and is in no exported file', async () => {
   await using folder = await temporaryFolder('record')
   const [schema, file] = [`${folder.path}/schema.json`, `${folder.path}/shop.env`]
   writeFileSync(schema, '{"type":"object","maxProperties":1}')
@@ -41,7 +41,7 @@ test('the rollout record is no drift, breaks no schema and is in no exported fil
 })
 
 test.each(['history --prefix --limit 1', 'diff --since 1', 'diff --since 1 --json', 'export'])(
-  '%s shows the rollout record only on request',
+  '%s shows the rollout state key only on request',
   async (line) => {
     const settings = await output(`${line} shop/`)
     expect(settings).toContain('shop/color')
@@ -50,7 +50,7 @@ test.each(['history --prefix --limit 1', 'diff --since 1', 'diff --since 1 --jso
   },
 )
 
-test('the client leaves the rollout record out of a history, and marks it in a diff', async () => {
+test('the client leaves the rollout state key out of a history, and marks it in a diff', async () => {
   const { client } = server
   const newestKey = async (target) => (await client.history(target).next()).value.key
   expect(await newestKey({ prefix: 'shop/' })).toBe('shop/color')

@@ -144,13 +144,13 @@ test.each([
   expect((await run('instances live/')).out).toMatch(/\nNo earlier valid state/)
 })
 
-test("offers no undo of another fleet's rollout record", async () => {
+test("offers no undo of another fleet's rollout state key", async () => {
   const { client, read, reject, run } = await openFleet(endpoint)
   const running = await read()
   const key = 'app/.rollout/0123456789abcdef/record'
   await client.put(key, '{}')
   await reject('a', running, key)
-  expect((await run('instances live/')).out).toContain('The key is a rollout record')
+  expect((await run('instances live/')).out).toContain('The key holds rollout state')
 })
 
 test.each([

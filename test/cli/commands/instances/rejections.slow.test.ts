@@ -267,10 +267,10 @@ describe('--undo-on-reject', () => {
   })
 
   test.each([
-    ['changed', (client) => client.put('app/release', '3'), 'the cause is not certain'],
+    ['changed', (client) => client.put('app/release', '3'), 'uncertain which change is bad'],
     ['rewritten', (client) => client.put('app/release', '2'), 'has been written since'],
     ['reverted', (client) => client.put('app/release', '1'), 'has been written since'],
-    ['deleted', (client) => client.delete('app/release'), 'the cause is not certain'],
+    ['deleted', (client) => client.delete('app/release'), 'uncertain which change is bad'],
   ])('changes nothing if a key was %s since', async (_, write, problem) => {
     const { client, deploy, halt, run, values } = await openRolling()
     await deploy({ workers: 'four', release: 2 })
@@ -294,7 +294,7 @@ describe('--undo-on-reject', () => {
     const cause = await deploy({ workers: 5 })
     await report('a', { running: await read() })
     await fail('b', good, cause)
-    expect((await run(undoing)).err).toContain('the cause is not certain')
+    expect((await run(undoing)).err).toContain('uncertain which change is bad')
     expect(await values()).toEqual(['5', 'old'])
   })
 })

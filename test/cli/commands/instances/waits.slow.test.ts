@@ -143,7 +143,7 @@ describe("the wait for a deploy's own change", () => {
     const bad = await deploy({ workers: 'four' })
     await halt('failed', stable)
     expect((await wait(own, 'app/', true).result).problems).toContain(
-      `not undone: the cause is revision ${bad}, not this change`,
+      `not undone: the bad change is revision ${bad}, not this one`,
     )
     expect(await values()).toEqual(['four', 'old'])
   })

@@ -17,7 +17,7 @@ const record = {
   invited: [{ id: 4, instance: 'b' }],
   wave: ['a'],
 }
-const damaged = { problem: 'damaged rollout record' }
+const damaged = { problem: 'damaged rollout state' }
 const parse = (json: object, writtenAt = 9) =>
   parseRecord(JSON.stringify({ format: 2, ...json }), writtenAt)
 
@@ -50,7 +50,7 @@ test('so is one with an unknown stage or cause, too many characters, or no JSON'
 
 test('a newer format and a revision from the future are told apart from damage', () => {
   expect(parse({ format: 3 })).toMatchObject({ isNewer: true })
-  expect(parse(record, 2)).toEqual({ problem: 'a rollout record from another cluster' })
+  expect(parse(record, 2)).toEqual({ problem: 'rollout state from another cluster' })
 })
 
 test('format 1 gives its good state as stable, and its verdict as a halt that undoes nothing', () => {

@@ -180,7 +180,7 @@ test.each([
   ['rollbackSettings', 1],
   ['rollbackWithOffsets', 1],
   ['rollbackWithoutRollouts', 0],
-])('the log command %s reverts %i of each change to rollout records', async (kind, count) => {
+])('the log command %s reverts %i of each change to rollout state keys', async (kind, count) => {
   const [changed, deleted, added] = [...'abc'].map((id) => `k/.rollout/${id.repeat(16)}/record`)
   const state = await stateAfter(put(changed), put(deleted))
   await applyAll(state, put(changed, 'new'), remove(deleted), put(added))
