@@ -54,6 +54,9 @@ const random = 'test/**/*.random.test.ts'
 /** Tests that take long and that few changes can break. `.ci/run` leaves them out of every project. */
 const rare = 'test/**/*.rare.test.ts'
 
+/** Needs Go, Python and Java, unlike the rest of its folder. */
+const clientExamples = 'test/compat/docs/etcd-clients.rare.test.ts'
+
 type Projects = Record<string, TestUserConfig>
 
 const fast = {
@@ -79,7 +82,9 @@ const projects: Projects = {
   },
   bench: { ...ordinary, include: ['test/bench/**/*.{slow,rare}.test.ts'] },
   cluster: { ...cluster, include: ['test/cluster/**/*.test.ts'] },
-  compat: { ...compat, include: ['test/compat/**/*.test.ts'] },
+  compat: { ...compat, include: ['test/compat/**/*.test.ts'], exclude: [clientExamples] },
+  // The first run downloads and compiles the libraries.
+  'client-examples': { ...ordinary, include: [clientExamples], testTimeout: 600_000 },
   kubernetes: {
     ...isolated,
     ...workers(Math.max(1, cores - 1)),
@@ -148,7 +153,7 @@ const repeats: Projects = {
     ...compat,
     env: grpcJs,
     include: ['test/compat/**/*.test.ts'],
-    exclude: ['**/{examples,finds-differences}.*'],
+    exclude: ['**/{examples,finds-differences}.*', clientExamples],
   },
   encrypted: {
     ...cluster,
