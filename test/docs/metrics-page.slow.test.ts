@@ -6,13 +6,10 @@ import { serveHttp } from '../api/http/http-member.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { read } from './pages.js'
 
-// Other systems lack some of the process metrics.
-test.runIf(process.platform === 'linux')(
-  'the metrics page is up to date (run `npm run generate`)',
-  async () => {
-    expect(read(metricsPagePath)).toBe(await metricsPage())
-  },
-)
+// Needs Linux, because other systems lack some of the process metrics.
+test('the metrics page is up to date (run `npm run generate`)', async () => {
+  expect(read(metricsPagePath)).toBe(await metricsPage())
+})
 
 test('a member with a backup, a topic and a quota exports only listed metrics and labels', async () => {
   await using folder = await temporaryFolder('metrics-page')
