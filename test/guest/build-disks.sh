@@ -7,6 +7,11 @@ cd "$1"
 umask 022
 mkdir -p files/{bundle,old-bundle} node/usr/local/lib
 
+# A bundle needs Node's license, which some installations omit. These bundles never leave the guests.
+install -D "$(command -v node)" host/bin/node
+echo "Stands in for Node's license." >host/LICENSE
+PATH=$PWD/host/bin:$PATH
+
 npm --prefix "$project" run build:archive -- "$PWD/files"
 npm --prefix "$2" run build:archive -- "$PWD/old"
 tar -xzf files/*.tar.gz -C files/bundle --strip-components=1
@@ -27,4 +32,4 @@ tar -cf files/node-layer.tar -C node .
 
 mkfs.ext4 -q -d files input 2G
 mkfs.ext4 -q empty 4G
-rm -r files node old
+rm -r files host node old
