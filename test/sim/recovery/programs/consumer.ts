@@ -4,6 +4,7 @@ import { vi } from 'vitest'
 import { pause } from '../../../../src/base/time/clock.js'
 import type { Consumer, TopicRecord } from '../../../../src/client/topics/index.js'
 import * as position from '../../../../src/client/topics/position.js'
+import * as storedOffsets from '../../../../src/client/topics/stored-offsets.js'
 import type { ExplorerBug } from '../../run/exploration.js'
 import type { Stage } from '../step.js'
 import { type ConnectedClient, connect } from './endpoints.js'
@@ -204,6 +205,14 @@ function startOver(): Disposable {
     )
 }
 
+/** Ignores the notice that a stored offset has moved back. */
 function overwriteOffsets(): Disposable {
-  return vi.spyOn(position, 'hasMovedBack').mockReturnValue(false)
+  class DeafOffsets extends storedOffsets.StoredOffsets {
+    constructor(context, topic: string, name: string) {
+      super(context, topic, name, () => {})
+    }
+  }
+  return vi
+    .spyOn(storedOffsets, 'StoredOffsets')
+    .mockImplementation((context, topic, name) => new DeafOffsets(context, topic, name))
 }
