@@ -69,7 +69,7 @@ describe("a member's folder on a dedicated disk", () => {
   const loseData = () => guest.run('systemctl stop metastore; rm -r /var/lib/metastore/data')
 
   test("recovers from its archive with the manual's commands", async () => {
-    await asAdmin(`eventually sh -c 'metastore export k --from /mnt/backups | grep first'`)
+    await asAdmin(`eventually sh -c 'metastore export key --from /mnt/backups | grep first'`)
     await loseData()
     await guest.run(confirmed(await block('operations/recover', /systemctl stop/)))
     expect(await whenReady(get)).toBe('first')
