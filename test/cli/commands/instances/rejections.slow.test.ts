@@ -100,7 +100,7 @@ describe('a halted trial', () => {
     await halt()
     const { out, err } = await run(undoing)
     expect(out).toContain(
-      `candidates:\n  revision ${rotated}: "secrets/password"\n  revision ${bad}: "app/workers"\n`,
+      `among these:\n  revision ${rotated}: "secrets/password"\n  revision ${bad}: "app/workers"\n`,
     )
     expect(out).not.toMatch(/metastore (undo|rollback)/)
     expect([err, await values()]).toEqual([expect.stringContaining('not undone'), ['four', 'new']])
@@ -175,7 +175,7 @@ describe('the blame without a record', () => {
     const rotated = await rotate()
     await deploy({ workers: 'four' })
     await fail('b', good, rotated)
-    expect((await run('instances live/')).out).toContain('candidates:')
+    expect((await run('instances live/')).out).toContain('among these:')
   })
 
   test('suspects a later change if what failed first has been overwritten', async () => {
@@ -186,7 +186,7 @@ describe('the blame without a record', () => {
     await deploy({ workers: 5 })
     await fail('b', good, bad)
     expect((await run('instances live/')).out).toMatch(
-      RegExp(`candidates:\\n.*\\n  revision ${later}:`),
+      RegExp(`among these:\\n.*\\n  revision ${later}:`),
     )
   })
 
@@ -202,7 +202,7 @@ describe('the blame without a record', () => {
       for (const settings of later) await deploy(settings)
       await fail('b', good, cause)
       const { out } = await run('instances live/')
-      expect(out).toContain('candidates:')
+      expect(out).toContain('among these:')
       expect(out).not.toMatch(/metastore (undo|rollback)/)
     },
   )
