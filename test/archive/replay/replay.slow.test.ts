@@ -183,15 +183,21 @@ test('an unreadable object fails only the replays that need it, and not as corru
   await cluster.segment(put(1))
   const segment = await cluster.segment(put(2))
   const denied = [await cluster.base()]
+  const requireAccess = (name: string) => {
+    if (denied.some((each) => name.endsWith(each)))
+      throw new MetastoreError('backup-denied', `cannot read ${name}`)
+  }
   for (const method of ['get', 'size'] as const) {
     const read = target[method].bind(target)
     target[method] = async (name, options) => {
-      if (!denied.some((each) => name.endsWith(each))) return read(name, options)
-      throw new MetastoreError('backup-denied', `cannot read ${name}`)
+      requireAccess(name)
+      return read(name, options)
     }
   }
+  const stream = target.stream.bind(target)
   target.stream = async function* (name: string, options) {
-    yield await target.get(name, options)
+    requireAccess(name)
+    yield* stream(name, options)
   }
   expect((await replay()).revision).toBe(3)
   denied.push(segment)
