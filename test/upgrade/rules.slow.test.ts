@@ -33,8 +33,9 @@ test.each(Object.entries(sources))('%s has its rules', async (name, prepare) => 
   await put('shop/discount', '40')
   await expect(put('data/a', 'x'.repeat(100))).rejects.toMatchObject({
     code: 'prefix-quota-exceeded',
-    message: expect.stringContaining('of 600 B'),
   })
+  const quotas = await runLine('quota list', { ETCDCTL_ENDPOINTS: server.endpoints[0] })
+  expect(quotas.out).toMatch(/data\/.* 600 B/)
 })
 
 test('a replay of rule changes, approvals and rejections ends as the cluster did', async () => {
