@@ -212,7 +212,5 @@ function overwriteOffsets(): Disposable {
       super(context, topic, name, () => {})
     }
   }
-  return vi
-    .spyOn(storedOffsets, 'StoredOffsets')
-    .mockImplementation((context, topic, name) => new DeafOffsets(context, topic, name))
+  return vi.spyOn(storedOffsets, 'StoredOffsets', 'get').mockReturnValue(DeafOffsets)
 }
