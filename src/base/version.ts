@@ -31,4 +31,4 @@ export const etcdStorageVersion = '3.7.0'
 export const oldestPeerVersion = '0.10.0'
 
 /** This package's version. A test keeps it equal to the one in package.json. */
-export const metastoreVersion: string = '0.11.0'
+export const metastoreVersion: string = '0.12.0'
