@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { Etcd3 } from 'etcd3'
 import * as v from 'valibot'
 import { expect, test } from 'vitest'
 import { asProgram } from '../../src/base/caller.js'
@@ -33,6 +34,16 @@ test('the rules bind the program, and a reset leaves only them', async () => {
   await server.reset()
   expect(await prefixesOf(server)).toEqual(['p/', 'q/'])
   await expectRules(server)
+})
+
+test('a write over a quota fails alone in etcd3', async () => {
+  await using cluster = await MetastoreCluster.create(1, { quotas: options.quotas })
+  const client = new Etcd3({ hosts: [...cluster.endpoints] })
+  using _closer = { [Symbol.dispose]: () => client.close() }
+  await expect(client.put('q/a').value('x'.repeat(1000)).exec()).rejects.toThrow(
+    'FAILED_PRECONDITION: the quota of "q/" is exceeded',
+  )
+  expect(await client.get('q/a').string()).toBeNull()
 })
 
 test('a prefix without a slash means its folder', async () => {

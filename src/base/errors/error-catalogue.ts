@@ -135,8 +135,9 @@ export const errorCatalogue = {
     'the settings cannot be checked against the schema',
   ),
   'schema-conflict': row('Aborted', 'the settings kept changing during validation'),
-  'prefix-quota-exceeded': row('ResourceExhausted', 'the quota of the prefix is exceeded'),
-  'prefix-queue-full': row('ResourceExhausted', 'too many writes are waiting for the prefix'),
+  // Not ResourceExhausted: etcd3 resends after that status, and then suspends all its requests.
+  'prefix-quota-exceeded': row('FailedPrecondition', 'the quota of the prefix is exceeded'),
+  'prefix-queue-full': row('FailedPrecondition', 'too many writes are waiting for the prefix'),
   'too-few-brokers': row('FailedPrecondition', 'not enough brokers'),
   'too-many-replicas': row('FailedPrecondition', 'too many partition replicas on a broker'),
   'broker-in-use': row('FailedPrecondition', 'broker still hosts partitions'),
