@@ -1,7 +1,8 @@
+import { CancelSource } from '../../base/async/cancel-signal.js'
 import { anonymous } from '../../base/caller.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
-import type { CallContext } from '../../net/rpc/call-context.js'
+import { type Clock, pause, type Timer } from '../../base/time/clock.js'
+import { type CallContext, failFastHeader } from '../../net/rpc/call-context.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'
@@ -108,9 +109,9 @@ const loginChecksPerElectionTimeout = 4
 
 /**
  * Rejects requests with `hasleader: true` metadata while there is no leader, and aborts such
- * streams if that persists. A new watch or keep-alive stream waits for an election that has just
- * begun: clients reopen theirs at the moment when the leader dies, and etcd's Go client gives them
- * up after `no leader`.
+ * streams if that persists. A new watch or keep-alive stream, and the login before it, wait for an
+ * election that has just begun: clients reopen their streams at the moment when the leader dies, and
+ * etcd's Go client gives them up after `no leader`.
  */
 class LeaderRequirement {
   readonly #options: MemberInterceptorsOptions
@@ -124,13 +125,15 @@ class LeaderRequirement {
 
   readonly interceptor: Interceptor = ({ path, kind }) => {
     if (!isEtcdMethod(path)) return undefined
+    const isLogin = path === AuthService.authenticate.path
     return {
       onCall: (context) => {
         if (context.metadata('hasleader') !== 'true') return undefined
         const hasLeader = !this.#lacksLeader()
-        if (!hasLeader && kind !== 'bidi-stream') throw new MetastoreError('no-leader')
+        const waits = isLogin ? context.metadata(failFastHeader) !== 'true' : kind === 'bidi-stream'
+        if (!hasLeader && !waits) throw new MetastoreError('no-leader')
         if (kind !== 'unary') this.#addStream(context)
-        if (path === AuthService.authenticate.path) this.#abortLoginWithoutLeader(context)
+        if (isLogin) this.#superviseLogin(context, waits).catch((error) => context.abort(error))
         if (hasLeader) return undefined
         return this.#options.store.untilElected({ signal: context.signal })
       },
@@ -144,16 +147,19 @@ class LeaderRequirement {
   /**
    * A client sends nothing else until it has logged in. If its login waited for a leader that was
    * lost meanwhile, it could not tell this member from one that is down.
+   * @throws MetastoreError `no-leader` once the login should fail
    */
-  #abortLoginWithoutLeader(context: CallContext): void {
-    const { clock, electionTimeoutMs } = this.#options
-    const checkLater = (): Timer =>
-      clock.schedule(electionTimeoutMs / loginChecksPerElectionTimeout, () => {
-        if (this.#lacksLeader()) context.abort(new MetastoreError('no-leader'))
-        else timer = checkLater()
-      })
-    let timer = checkLater()
-    context.onEnd(() => timer.cancel())
+  async #superviseLogin(context: CallContext, waitsForElection: boolean): Promise<void> {
+    const { store, clock, electionTimeoutMs } = this.#options
+    const ended = new CancelSource()
+    context.onEnd(() => ended.abort(undefined))
+    for (;;) {
+      await pause(clock, electionTimeoutMs / loginChecksPerElectionTimeout, ended)
+      if (ended.aborted) return
+      if (!this.#lacksLeader()) continue
+      if (!waitsForElection) throw new MetastoreError('no-leader')
+      await store.untilElected({ signal: context.signal })
+    }
   }
 
   #addStream(context: CallContext): void {

@@ -4,6 +4,7 @@ import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { systemRandom } from '../../base/random.js'
 import { reasonHeader } from '../../base/reason.js'
 import { backoffMs } from '../../base/time/backoff.js'
+import { failFastHeader } from '../../net/rpc/call-context.js'
 import { mentionsRejectedCertificate, mentionsTlsFailure } from '../../net/tls/index.js'
 import { authenticateMethod } from '../../wire/generated/auth-service.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js'
@@ -21,6 +22,7 @@ const firstProbeTimeoutMs = 1000
 const probeTimeoutMemory = 5
 /** Makes a leaderless member reject requests immediately, so the client can fail over. */
 const callMetadata = { hasleader: 'true' }
+const loginMetadata = { ...callMetadata, [failFastHeader]: 'true' }
 
 const backoff = { firstMs: 20, maxMs: 1000 }
 
@@ -270,7 +272,7 @@ async function logIn(
 ): Promise<Link> {
   const request = { name: user, password }
   try {
-    const link = { connection, metadata: callMetadata }
+    const link = { connection, metadata: loginMetadata }
     const start = callOn(link, authenticateMethod.path, AuthenticateRequest.encode(request))
     // Never canceled, because all users of the connection share this login.
     const { token } = await responseOf(start, undefined).then(

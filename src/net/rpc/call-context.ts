@@ -72,6 +72,9 @@ export interface CallStatus {
 /** The trailer that carries {@link CallStatus.errorCode}. */
 export const errorCodeTrailer = 'metastore-error-code'
 
+/** Login metadata of a client that retries after `no leader`, and so need not wait for an election. */
+export const failFastHeader = 'metastore-fail-fast'
+
 /** The request that an error belongs to. */
 export interface FailedCall {
   /** For example, `/etcdserverpb.KV/Put`. */

@@ -1,6 +1,9 @@
 import { Metadata } from '@grpc/grpc-js'
 import { describe, expect, test, vi } from 'vitest'
+import { abortable } from '../../../src/base/async/cancel-signal.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import {
+  AuthService,
   HealthService,
   KvService,
   LeaseService,
@@ -8,6 +11,8 @@ import {
   WatchService,
 } from '../../../src/wire/generated/services.js'
 import {
+  AuthenticateRequest,
+  AuthenticateResponse,
   HealthCheckRequest,
   LeaseKeepAliveRequest,
   LockRequest,
@@ -38,6 +43,7 @@ async function openWatch(member: ServedMember, metadata?: Metadata) {
 
 describe('a request with hasleader: true', () => {
   test.each([
+    [AuthService.authenticate, AuthenticateRequest.create()],
     [KvService.range, RangeRequest.create()],
     [WatchService.watch, WatchRequest.create()],
     [LeaseService.leaseKeepAlive, LeaseKeepAliveRequest.create()],
@@ -128,3 +134,53 @@ describe('a stream with hasleader: true', () => {
     await waitFor('no timer is left', () => member.clock.timerCount === 0)
   })
 })
+
+describe.each(['before', 'during'])(
+  'a login with hasleader: true, if the leader is lost %s it',
+  (when) => {
+    async function logIn(member: ServedMember, metadata = requiringLeader()) {
+      const election = Promise.withResolvers<void>()
+      const token = Promise.withResolvers<AuthenticateResponse>()
+      const waiting = vi.spyOn(member.store, 'untilElected').mockReturnValue(election.promise)
+      const login = vi
+        .spyOn(member.store.auth, 'authenticate')
+        .mockImplementation((_request, { signal }) => abortable(token.promise, signal))
+      if (when === 'before') loseLeader(member)
+      const stream = member.client.open(AuthService.authenticate, metadata)
+      stream.send(AuthenticateRequest.create())
+      if (when === 'during') {
+        await waitFor('the login runs', () => login.mock.calls.length > 0)
+        loseLeader(member)
+        member.clock.advance(electionTimeoutMs / 4)
+      }
+      await waitFor('it waits or fails', () => waiting.mock.calls.length > 0 || !!stream.ended)
+      return { stream, election, token }
+    }
+
+    test('succeeds after the election', async () => {
+      await using member = await serveMember()
+      const led = member.store.raft
+      const { stream, election, token } = await logIn(member)
+      member.store.raft = led
+      election.resolve()
+      token.resolve(AuthenticateResponse.create({ token: 't' }))
+      expect((await stream.at(0)).token).toBe('t')
+      await waitFor('no timer is left', () => member.clock.timerCount === 0)
+    })
+
+    test('fails if nobody is elected in time', async () => {
+      await using member = await serveMember()
+      const { stream, election } = await logIn(member)
+      election.reject(new MetastoreError('no-leader'))
+      await stream.until(() => stream.ended !== undefined)
+      expect(stream.ended).toEqual(noLeader)
+    })
+
+    test('does not wait for a client that fails over', async () => {
+      await using member = await serveMember()
+      const metadata = requiringLeader()
+      metadata.set('metastore-fail-fast', 'true')
+      expect((await logIn(member, metadata)).stream.ended).toEqual(noLeader)
+    })
+  },
+)
