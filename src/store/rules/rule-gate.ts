@@ -30,6 +30,7 @@ import { checkScan } from '../proposal-rules/scan-limit.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Effect, effectOf } from './edited-settings.js'
 import { Lanes, type LaneWrite } from './lanes.js'
+import { onlyDeletedKey, Releases } from './releases.js'
 import { noValidator, violationError } from './rule-errors.js'
 import { SettingsChecks } from './settings-checks.js'
 import { Turns } from './turns.js'
@@ -80,6 +81,7 @@ export class RuleGate {
   readonly #rates: WriteRates
   readonly #lanes: Lanes
   readonly #turns: Turns
+  readonly #releases: Releases
   readonly #checks = new SettingsChecks()
   readonly #paced = new WeakSet<Command>()
   #isClosed = false
@@ -93,6 +95,7 @@ export class RuleGate {
     this.#rates = new WriteRates({ clock, room, rateOf })
     this.#lanes = new Lanes(room)
     this.#turns = new Turns(clock, memberId)
+    this.#releases = new Releases(state.keyValues)
     rules.onAttempt((attempt) => this.#turns.record(attempt))
   }
 
@@ -165,19 +168,38 @@ export class RuleGate {
   async #pass<Response>(write: GatedWrite<Response>): Promise<Response> {
     const { command, options } = write
     await this.#authorize(write)
-    const isExempt = options.isPaced === true || command.header?.bypassesPrefixQuotas === true
-    if (!isExempt) await this.#takeTokens(write)
-    await checkScan(this.#parts, command, options)
-    const effect = await this.#effectOf(write)
-    return this.#needsLanes(command, effect) ? this.#approve(write) : write.submit(command)
+    try {
+      return await this.#passQueues(write)
+    } catch (error) {
+      if (!hasCode(error, 'prefix-queue-full') || onlyDeletedKey(command) === undefined) throw error
+      // A release needs no lane, and this member may have yet to apply its key.
+      await this.#parts.node.readIndex(options)
+      using release = await this.#releases.claim(command)
+      if (release === undefined) throw error
+      return await write.submit(command)
+    }
   }
 
-  async #takeTokens({ command, options, sizeBytes }: GatedWrite<unknown>): Promise<void> {
+  /** Writes that need not wait take the same steps, so they stay in order. */
+  async #passQueues<Response>(write: GatedWrite<Response>): Promise<Response> {
+    const { command, options } = write
+    using release = await this.#releases.claim(command)
+    const isExempt = options.isPaced === true || command.header?.bypassesPrefixQuotas === true
+    if (!isExempt) await this.#takeTokens(write, release !== undefined)
+    await checkScan(this.#parts, command, options)
+    const effect = await this.#effectOf(write)
+    return await (this.#needsLanes(command, effect) ? this.#approve(write) : write.submit(command))
+  }
+
+  async #takeTokens(
+    { command, options, sizeBytes }: GatedWrite<unknown>,
+    isFree: boolean,
+  ): Promise<void> {
     const queued = { ...options, sizeBytes }
     // Inner prefixes come first, so that writes which they hold back use no tokens of an outer one.
     for (const { prefix } of this.#rulesOf(command).toReversed()) {
       this.#requireOpen()
-      await this.#rates.take(prefix, queued)
+      await (isFree ? undefined : this.#rates.take(prefix, queued))
     }
     this.#paced.add(command)
   }
