@@ -45,6 +45,9 @@ const compat = {
 /** Folders that need other programs. Their files need no `.slow` or `.random` in their names. */
 const suites = ['test/{browser,compat,guest,kubernetes,package,power-loss,s3,upgrade/clusters}/**']
 
+/** The rules for the source and the manual, with which `.ci/run` begins. */
+const tidy = 'test/{tidy,docs}/**'
+
 /** Folders whose tests use no real time, socket or process. */
 const simulated = 'test/{sim,consensus/raft,store/mvcc,wire}'
 
@@ -62,16 +65,17 @@ type Projects = Record<string, TestUserConfig>
 const fast = {
   ...ordinary,
   include: ['test/**/*.test.ts'],
-  exclude: ['**/*.slow.test.ts', rare, 'test/cluster/**', ...suites],
+  exclude: ['**/*.slow.test.ts', rare, 'test/cluster/**', tidy, ...suites],
 }
 
 /** Each test file belongs to exactly one of these. */
 const projects: Projects = {
+  tidy: { ...ordinary, include: [`${tidy}/*.test.ts`] },
   fast,
   slow: {
     ...ordinary,
     include: ['test/**/*.slow.test.ts', rare, ...repeated([random])],
-    exclude: ['test/{bench,cluster}/**', `${simulated}/**`, ...suites],
+    exclude: ['test/{bench,cluster}/**', `${simulated}/**`, tidy, ...suites],
   },
   simulation: {
     ...ordinary,

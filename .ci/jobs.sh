@@ -2,7 +2,7 @@
 # The job runner of .ci/run and .ci/extended. A script declares its jobs, then calls `run_jobs "$@"`.
 
 names=()
-declare -A commands=() packages=() in_background=() partners=()
+declare -A commands=() packages=() in_gate=() in_background=() partners=()
 
 # The packages of the jobs that use etcd and other clients.
 etcd_tools=(etcd-server etcd-client nghttp2-client curl python3-etcd3gw)
@@ -22,6 +22,12 @@ job() {
   names+=("$1")
   commands[$1]=$2
   packages[$1]=${*:3}
+}
+
+# Like `job`, but runs before the other jobs, which do not start if it fails. The whole gate should take about a minute.
+gate_job() {
+  job "$@"
+  in_gate[$1]=true
 }
 
 # Like `job`, but runs beside the other jobs at low priority, on the CPU time that they leave idle.
@@ -122,19 +128,17 @@ print_settings() {
   echo "seed ${METASTORE_TEST_SEED:-$METASTORE_TEST_COMMIT_SEED}, gRPC host $METASTORE_TEST_HOST, $METASTORE_TEST_IO_THREADS I/O threads"
 }
 
-run_jobs() {
-  parse_arguments "$@"
-  print_settings
-  set_up
-  results=$(mktemp -d)
-  trap clean_up EXIT
-  report setup ok 0 >"$results/.setup"
+has_passed() {
+  [[ -e $results/$1.passed ]]
+}
 
+# run_stage JOB...
+run_stage() {
   # Jobs that overlap print their output at the end, so that it is not interleaved.
-  local overlapping=() serial=() status=0
+  local overlapping=() serial=()
   local -A beside=()
-  for name in "${selected[@]}"; do
-    if ((${#selected[@]} > 1)) && [[ $parallel == true || -n ${in_background[$name]-} ]]; then
+  for name; do
+    if (($# > 1)) && [[ $parallel == true || -n ${in_background[$name]-} ]]; then
       overlapping+=("$name")
       start_job "$name" &>"$results/$name.log"
     elif is_selected "${partners[$name]-}"; then
@@ -155,10 +159,31 @@ run_jobs() {
   done
   wait
   for name in "${overlapping[@]}"; do cat "$results/$name.log"; done
+}
+
+run_jobs() {
+  parse_arguments "$@"
+  print_settings
+  set_up
+  results=$(mktemp -d)
+  trap clean_up EXIT
+  report setup ok 0 >"$results/.setup"
+
+  local gate=() others=() status=0
+  for name in "${selected[@]}"; do
+    if [[ -n ${in_gate[$name]-} ]]; then gate+=("$name"); else others+=("$name"); fi
+  done
+  run_stage "${gate[@]}"
+  for name in "${gate[@]}"; do has_passed "$name" || status=1; done
+  if ((status == 0)); then
+    run_stage "${others[@]}"
+  else
+    for name in "${others[@]}"; do printf '%-12s not run\n' "$name" >"$results/$name"; done
+  fi
 
   # CI services often keep only the end of a long log.
   for name in "${selected[@]}"; do
-    [[ ! -e $results/$name.passed && -e $results/$name.output ]] || continue
+    if has_passed "$name" || [[ ! -e $results/$name.output ]]; then continue; fi
     echo "=== End of the output of $name, which failed"
     tail -n 80 "$results/$name.output" | cut -c 1-240
   done
@@ -168,7 +193,7 @@ run_jobs() {
   cat "$results/.setup"
   for name in "${selected[@]}"; do
     cat "$results/$name" 2>/dev/null || echo "$name was killed"
-    [[ -e $results/$name.passed ]] || status=1
+    has_passed "$name" || status=1
   done
   report total "$( ((status == 0)) && echo ok || echo FAILED)" 0
   return $status

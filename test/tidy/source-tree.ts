@@ -90,7 +90,7 @@ export function parseSource(path: string, text: string): SourceFile {
     path,
     text,
     imports: [...importedNames(path, module), ...passedOnNames(path, module), ...late(path, text)],
-    exports: declared.flatMap(({ exportName }) => exportName.name ?? []),
+    exports: declared.map(({ exportName }) => exportName.name ?? 'default'),
   }
 }
 
@@ -103,7 +103,7 @@ function importedNames(path: string, { staticImports }: Module): NamedImport[] {
     if (entries.length === 0) return [{ ...whole, name: '*', typeOnly: false }]
     return entries.map(({ importName, isType }) => ({
       ...whole,
-      name: importName.name ?? '*',
+      name: importName.name ?? (importName.kind === 'Default' ? 'default' : '*'),
       typeOnly: isType,
     }))
   })

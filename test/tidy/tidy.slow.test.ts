@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { missingImports } from './missing-imports.js'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
 
@@ -358,6 +359,11 @@ describe('the source tree', () => {
 
 describe('the tests', () => {
   const suites = tests.filter(({ path }) => path.endsWith('.test.ts'))
+
+  // The compiler does not check tests, and Vitest turns a missing import into `undefined`.
+  test('every name that they import exists', () => {
+    expect(missingImports(tests, [...sources, ...scripts, ...tests])).toEqual([])
+  })
 
   test('none is marked skip, only or todo', () => {
     const marked = suites.filter(({ text }) =>

@@ -1,8 +1,8 @@
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type {
-  History,
   HistoryChunk,
   HistoryReadOptions,
+  KeyHistory,
   RevisionEvents,
 } from '../../../src/store/mvcc/reads/history.js'
 import { RevisionGaps } from '../../../src/store/mvcc/rows/revision-gaps.js'
@@ -16,7 +16,7 @@ interface ModelRead extends HistoryReadOptions {
 }
 
 /** A simple in-memory history for watch tests. */
-export class ModelHistory implements History {
+export class ModelHistory implements KeyHistory {
   revision = 1
   gaps = new RevisionGaps()
   compactedRevision = -1
@@ -91,7 +91,7 @@ export class ModelHistory implements History {
     return chunk
   }
 
-  /** Returns events as {@link History.read} does. */
+  /** Returns events as {@link KeyHistory.read} does. */
   private chunk(
     from: number,
     to: number,
