@@ -12,10 +12,6 @@ compat_tools=("${etcd_tools[@]}" python3-yaml nginx-light zsh prometheus age)
 # Members use the default transport, unless their Vitest project is named after another: the built-in gRPC host, without I/O threads.
 export METASTORE_TEST_HOST=own METASTORE_TEST_IO_THREADS=0
 
-# Random tests without a fixed seed take theirs from the commit, so that a run can be repeated. METASTORE_TEST_SEED overrides it.
-commit=$(git rev-parse --verify --quiet HEAD 2>/dev/null) || commit=1
-export METASTORE_TEST_COMMIT_SEED=$((16#${commit:0:7}))
-
 # job NAME COMMAND [DEBIAN_PACKAGE...]
 # On GitHub, each job has a machine to itself, so it cannot rely on what another job installs or builds.
 job() {
@@ -125,7 +121,7 @@ clean_up() {
 }
 
 print_settings() {
-  echo "seed ${METASTORE_TEST_SEED:-$METASTORE_TEST_COMMIT_SEED}, gRPC host $METASTORE_TEST_HOST, $METASTORE_TEST_IO_THREADS I/O threads"
+  echo "seed $METASTORE_TEST_SEED, gRPC host $METASTORE_TEST_HOST, $METASTORE_TEST_IO_THREADS I/O threads"
 }
 
 has_passed() {

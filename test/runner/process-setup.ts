@@ -13,7 +13,7 @@ if (process.env[marker] !== String(process.pid)) {
   // Every child process would parse these certificates, which takes longer than starting Node.
   delete process.env.NODE_EXTRA_CA_CERTS
   endOrderly()
-  if (seed !== undefined) fc.configureGlobal({ seed })
+  fc.configureGlobal({ seed })
   compareBytesAtOnce()
 }
 

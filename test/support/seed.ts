@@ -1,8 +1,2 @@
-import { effort } from './effort.js'
-
-const { METASTORE_TEST_SEED, METASTORE_TEST_COMMIT_SEED } = process.env
-// Short runs use a fixed seed, so that they never fail by chance.
-const text = METASTORE_TEST_SEED ?? (effort < 1 ? '1' : METASTORE_TEST_COMMIT_SEED)
-
-/** The seed of the random suites. Outside the CI scripts, it is unset and each test draws its own. */
-export const seed: number | undefined = text === undefined ? undefined : Number(text)
+/** The seed of the random tests. It is fixed so that they never fail by chance, except in `.ci/extended`. */
+export const seed: number = Number(process.env.METASTORE_TEST_SEED ?? 1)

@@ -1,9 +1,8 @@
-import { seed as chosenSeed } from '../../support/seed.js'
+import { seed } from '../../support/seed.js'
 import { runFaults } from './run.js'
 
 /** Injects faults for 20 s, and returns the number of operations. A failure says how to repeat it. */
 export async function shortRun(members: number): Promise<number> {
-  const seed = chosenSeed ?? Math.floor(Math.random() * 1_000_000)
   const lines = [`npm run test:cluster-faults -- --members ${members} --seed ${seed}`]
   const log = (text: string) => void lines.push(text)
   const run = runFaults({ members, durationMs: 20_000, seed, only: [''], log })

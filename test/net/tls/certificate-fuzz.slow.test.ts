@@ -15,6 +15,7 @@ import { readRevocationList } from '../../../src/net/tls/revocation-list.js'
 import { Authority, defaultProtocol, writeIdentity } from '../../support/certificates.js'
 import { cases } from '../../support/effort.js'
 import { hostKinds } from '../../support/hosts.js'
+import { seed } from '../../support/seed.js'
 import { seededRandom } from '../../support/seeded-random.js'
 import { serveMember } from '../../support/served-member.js'
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.js'
@@ -25,7 +26,7 @@ const ca = authority.identity.cert
 /** The first CA has the same subject, so that each certificate is verified twice. */
 const bothCas = (await Authority.create()).identity.cert + ca
 const usual = oddCertificate({}, authority.identity)
-const random = seededRandom(Number(process.env.METASTORE_TEST_SEED ?? 1))
+const random = seededRandom(seed)
 
 /** Trusted and self-signed certificates, except those that OpenSSL refuses to send. */
 const identities = [

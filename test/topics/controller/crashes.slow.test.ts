@@ -1,3 +1,4 @@
+import { AssertionError } from 'node:assert'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { LeaderListener } from '../../../src/topics/partitions/index.js'
@@ -28,9 +29,11 @@ const plantedBugs: Record<string, AlterGroups> = {
 }
 
 test.each(Object.entries(plantedBugs))('detects when %s', async (_bug, alter) => {
-  const play = fc.property(fc.nat(), (seed) => new TopicsRun(seed, alter).play())
-  const run = fc.assert(play, { numRuns: 5, endOnFailure: true })
-  await expect(run).rejects.toThrow('Property failed')
+  const play = async () => {
+    // The first seed finds each of them. The others allow for changes in timing.
+    for (let seed = 1; seed <= 20; seed++) await new TopicsRun(seed, alter).play()
+  }
+  await expect(play()).rejects.toThrow(AssertionError)
 })
 
 /** Simulates deriving group IDs from the name of the only topic. Everything else works normally. */

@@ -35,7 +35,7 @@ describe('detects a missing check for', () => {
     test(name, async () => {
       const close = plant()
       try {
-        const run = fc.assert(property, { numRuns: 400, endOnFailure: true })
+        const run = fc.assert(property, { seed: 1, numRuns: 400, endOnFailure: true })
         await expect(run).rejects.toThrow('Property failed')
       } finally {
         close()
