@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { defaultExclude, defineConfig, type TestUserConfig } from 'vitest/config'
+import { FileReporter } from './test/runner/file-reporter.js'
 import { effort } from './test/support/effort.js'
 import { coreOnly } from './test/support/scope.js'
 
@@ -192,6 +193,12 @@ export default defineConfig({
       reporter: ['text-summary', 'html', 'json'],
       reportOnFailure: true,
     },
+    // Vitest's own choice omits each file's time in some environments.
+    reporters: [
+      'default',
+      new FileReporter(),
+      ...(process.env.GITHUB_ACTIONS === 'true' ? ['github-actions'] : []),
+    ],
     // Report only tests that are slow even for a busy machine.
     slowTestThreshold: 10_000,
     projects: Object.entries({ ...projects, ...(isProjectNamed ? repeats : {}) }).map(

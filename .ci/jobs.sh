@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # The job runner of .ci/run and .ci/extended. A script declares its jobs, then calls `run_jobs "$@"`.
+# It also sets `max_silent_seconds` and `max_job_seconds`, after which a job counts as hung.
 
 names=()
 declare -A commands=() packages=() in_gate=() in_background=() partners=()
@@ -98,12 +99,67 @@ report() {
   printf '%-12s %-6s %3d min %02d s\n' "$1" "$2" $((seconds / 60)) $((seconds % 60))
 }
 
+# Prints the IDs of a job's processes. A process group would miss the detached ones, so it takes those that
+# inherited the job's variable, and their descendants, which may have been given another environment.
+processes_of() {
+  local found
+  found=$(grep -lsxzF "METASTORE_CI_JOB=$results/$1" /proc/[0-9]*/environ | cut -d / -f 3) || true
+  while [[ -n $found ]]; do
+    echo "$found"
+    found=$(grep -lsxE "PPid:\s(${found//$'\n'/|})" /proc/[0-9]*/status | cut -d / -f 3) || true
+  done | sort -un
+}
+
+# stop_job NAME REASON
+stop_job() {
+  local pids pid
+  mapfile -t pids < <(processes_of "$1")
+  {
+    echo "=== Stopping $1, which $2. Its processes:"
+    for pid in "${pids[@]}"; do echo "$pid $(tr '\0\n' '  ' <"/proc/$pid/cmdline" | cut -c 1-200)"; done 2>/dev/null
+  } | tee "$results/$1.hung"
+  # SIGTERM lets Vitest name its unfinished files, and the tests delete their temporary folders.
+  kill -TERM "${pids[@]}" 2>/dev/null || true
+  for _ in {1..50}; do
+    kill -0 "${pids[@]}" 2>/dev/null || break
+    sleep 0.1
+  done
+  mapfile -t -O "${#pids[@]}" pids < <(processes_of "$1")
+  kill -KILL "${pids[@]}" 2>/dev/null || true
+}
+
+# Returns when the job has exited, or has been stopped because it hangs.
+watch_job() {
+  local start=$SECONDS last_output=$SECONDS size previous_size=0
+  while sleep 0.5 && [[ ! -e $results/$1.exited ]]; do
+    size=$(stat -c %s "$results/$1.output")
+    ((size == previous_size)) || last_output=$SECONDS previous_size=$size
+    # A background job may get no CPU time at all until the others have finished.
+    if [[ -n ${in_background[$1]-} && -e $results/.foreground ]]; then start=$SECONDS last_output=$SECONDS; fi
+    if ((SECONDS - last_output > max_silent_seconds)); then
+      stop_job "$1" "has printed nothing for $max_silent_seconds s"
+      return
+    elif ((SECONDS - start > max_job_seconds)); then
+      stop_job "$1" "has run for $max_job_seconds s"
+      return
+    fi
+  done
+}
+
 run_job() {
   local start=$SECONDS result=ok niceness=0
   [[ -z ${in_background[$1]-} ]] || niceness=10
   echo "=== $1: ${commands[$1]}"
-  # A pipeline would wait for any process that the job leaves behind.
-  nice -n "$niceness" bash -euo pipefail -c "${commands[$1]}" </dev/null &> >(tee "$results/$1.output") || result=FAILED
+  touch "$results/$1.output"
+  watch_job "$1" &
+  local watcher=$!
+  # A pipeline would wait for any process that the job leaves behind. `tee` is no child of the job, so it outlives a stop.
+  exec 8> >(tee "$results/$1.output")
+  METASTORE_CI_JOB=$results/$1 nice -n "$niceness" bash -euo pipefail -c "${commands[$1]}" </dev/null >&8 2>&8 8>&- || result=FAILED
+  exec 8>&-
+  touch "$results/$1.exited"
+  wait "$watcher" || true
+  [[ ! -e $results/$1.hung ]] || result=HUNG
   report "$1" "$result" "$start" | tee "$results/$1" | sed 's/^/=== /'
   [[ $result != ok ]] || touch "$results/$1.passed"
 }
@@ -131,12 +187,14 @@ has_passed() {
 # run_stage JOB...
 run_stage() {
   # Jobs that overlap print their output at the end, so that it is not interleaved.
-  local overlapping=() serial=()
+  local overlapping=() serial=() foreground=()
   local -A beside=()
+  touch "$results/.foreground"
   for name; do
     if (($# > 1)) && [[ $parallel == true || -n ${in_background[$name]-} ]]; then
       overlapping+=("$name")
       start_job "$name" &>"$results/$name.log"
+      [[ -n ${in_background[$name]-} ]] || foreground+=($!)
     elif is_selected "${partners[$name]-}"; then
       overlapping+=("$name")
       beside[${partners[$name]}]=$name
@@ -145,6 +203,8 @@ run_stage() {
     fi
   done
   for name in "${serial[@]}"; do
+    # It runs in the foreground if it is the only job.
+    [[ -z ${in_background[$name]-} ]] || rm "$results/.foreground"
     start_job "$name"
     local started=($!) partner=${beside[$name]-}
     if [[ -n $partner ]]; then
@@ -153,6 +213,8 @@ run_stage() {
     fi
     wait "${started[@]}" || true
   done
+  ((${#foreground[@]} == 0)) || wait "${foreground[@]}" || true
+  rm -f "$results/.foreground"
   wait
   for name in "${overlapping[@]}"; do cat "$results/$name.log"; done
 }
@@ -182,6 +244,7 @@ run_jobs() {
     if has_passed "$name" || [[ ! -e $results/$name.output ]]; then continue; fi
     echo "=== End of the output of $name, which failed"
     tail -n 80 "$results/$name.output" | cut -c 1-240
+    [[ ! -e $results/$name.hung ]] || cat "$results/$name.hung"
   done
 
   echo '=== Summary'
