@@ -2,6 +2,7 @@ import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { RulesService } from '../wire/generated/services.js'
 import type {
   ChangeRuleRequest,
+  ChangeRuleResponse,
   ListRulesRequest,
   PrefixSchema,
   RuleSummary,
@@ -45,9 +46,9 @@ export async function changeRule(
   rpc: Server,
   request: Partial<ChangeRuleRequest>,
   { signal, reason }: Options = {},
-): Promise<void> {
+): Promise<ChangeRuleResponse> {
   const change = rpc.call(RulesService.change, request, { signal, reason })
-  await change.catch(explainUnimplemented).catch(explainDenial)
+  return change.catch(explainUnimplemented).catch(explainDenial)
 }
 
 function explainDenial(error: unknown): never {

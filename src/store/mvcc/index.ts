@@ -50,7 +50,7 @@ export type {
 } from './revision-info/revision-times.js'
 export type { RevisionGaps } from './rows/revision-gaps.js'
 export { snapshotMetadataRow } from './rows/rows.js'
-export { ruleRequestError } from './rules/change-rule.js'
+export { keepsLimit, ruleRequestError, withKeptLimit } from './rules/change-rule.js'
 export { countQuotaBytes } from './rules/quota-bytes.js'
 export type { Rule } from './rules/rule.js'
 export type { Attempt, RuleTable } from './rules/rule-table.js'

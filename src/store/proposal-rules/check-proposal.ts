@@ -1,6 +1,8 @@
 import type { MetastoreError } from '../../base/errors/errors.js'
 import type { Command } from '../../wire/index.js'
-import type { MemberVersions } from '../membership/members.js'
+import { type MemberVersions, makeRequire } from '../membership/members.js'
+import { chargesVersion } from '../mvcc/release.js'
+import { keepsLimit } from '../mvcc/rules/change-rule.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Disk, storageErrorOf } from './disk-space.js'
 import { flagReservedPrefix } from './reserved-prefix.js'
@@ -8,7 +10,7 @@ import { flagScanLimit } from './scan-limit.js'
 import { skippedReadOf } from './skipped-revisions.js'
 
 export interface ProposalCheckParts extends Disk {
-  readonly versions: Pick<MemberVersions, 'rejectionOf' | 'isRequired' | 'allSupport'>
+  readonly versions: Pick<MemberVersions, 'rejectionOf' | 'canRequire'>
   readonly state: Pick<ReplicatedState, 'keyValues'>
 }
 
@@ -27,5 +29,7 @@ export function checkProposal(
   // The flags raise the required version, so they come before the version check.
   flagReservedPrefix(parts.state.keyValues, command)
   flagScanLimit(parts.versions, command)
+  const ruleChange = command.changeRule?.request
+  if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
 }

@@ -63,11 +63,11 @@ function checkLocal(check: Check, checkCurrent: () => Promise<void>): Promise<vo
 
 /** Has apply check the limit again, because writes ahead in the log can add keys to the ranges. */
 export function flagScanLimit(
-  versions: Pick<MemberVersions, 'isRequired' | 'allSupport'>,
+  versions: Pick<MemberVersions, 'canRequire'>,
   command: Command,
 ): void {
   if (command.txn === undefined || !hasManyScans(command.txn)) return
-  if (!versions.isRequired(scanLimitVersion) && !versions.allSupport(scanLimitVersion)) return
+  if (!versions.canRequire(scanLimitVersion)) return
   command.header = CommandHeader.create({ ...command.header, limitsScan: true })
   makeRequire(command, scanLimitVersion)
 }

@@ -16,13 +16,14 @@ import {
   RuleSummary,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { type KeyRange, ruleRequestError } from '../mvcc/index.js'
+import { type KeyRange, keepsLimit, ruleRequestError, withKeptLimit } from '../mvcc/index.js'
+import { chargesVersion } from '../mvcc/release.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
 import { schemaNotFound } from './rule-errors.js'
 
 type RuleServiceParts = QuotaUsageParts &
-  Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate'>
+  Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate' | 'versions'>
 
 export class RuleService implements StoreRules {
   readonly #parts: RuleServiceParts
@@ -74,13 +75,19 @@ export class RuleService implements StoreRules {
     init: Partial<ChangeRuleRequest>,
     options: CallerOptions,
   ): Promise<ChangeRuleResponse> {
-    const { state, proposer, ruleGate } = this.#parts
+    const { node, state, proposer, ruleGate, versions } = this.#parts
     const request = ChangeRuleRequest.create(init)
     state.keyValues.auth.require(options.caller, 'root')
     const error = ruleRequestError(request)
     if (error !== undefined) throw error
     const submit = (changeRule: ChangeRule) =>
       proposer.propose<ChangeRuleResponse>({ changeRule }, options)
+    if (keepsLimit(request) && !versions.canRequire(chargesVersion)) {
+      // During an upgrade, apply cannot keep a limit yet.
+      await node.readIndex(options)
+      const rule = state.keyValues.rules.get(toByteString(request.prefix))
+      return submit(ChangeRule.create({ request: withKeptLimit(request, rule) }))
+    }
     const { setSchema } = request
     if (setSchema === undefined) return submit(ChangeRule.create({ request }))
     return ruleGate.setSchema({ ...request, setSchema }, options, submit)

@@ -513,6 +513,8 @@ export interface ChangeRuleRequest {
   removeSchema: boolean | undefined
   setQuota: PrefixQuota | undefined
   removeQuota: boolean | undefined
+  keepBytes: boolean
+  keepWritesPerSecond: boolean
 }
 
 export const ChangeRuleRequest: MessageCodec<ChangeRuleRequest> = {
@@ -523,6 +525,8 @@ export const ChangeRuleRequest: MessageCodec<ChangeRuleRequest> = {
     removeSchema: init.removeSchema,
     setQuota: init.setQuota,
     removeQuota: init.removeQuota,
+    keepBytes: init.keepBytes ?? false,
+    keepWritesPerSecond: init.keepWritesPerSecond ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -540,6 +544,8 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
   let removeSchema: boolean | undefined
   let setQuota: PrefixQuota | undefined
   let removeQuota: boolean | undefined
+  let keepBytes = false
+  let keepWritesPerSecond = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -578,6 +584,12 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
         removeSchema = undefined
         setQuota = undefined
         break
+      case 48:
+        keepBytes = reader.bool()
+        break
+      case 56:
+        keepWritesPerSecond = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -588,10 +600,14 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
     removeSchema,
     setQuota,
     removeQuota,
+    keepBytes,
+    keepWritesPerSecond,
   }
 }
 
 function writeChangeRuleRequest(message: ChangeRuleRequest, writer: Writer): void {
+  if (message.keepWritesPerSecond) writer.bool(56, message.keepWritesPerSecond)
+  if (message.keepBytes) writer.bool(48, message.keepBytes)
   if (message.removeQuota !== undefined) writer.bool(40, message.removeQuota)
   if (message.setQuota !== undefined) {
     const mark = writer.mark()
@@ -609,12 +625,14 @@ function writeChangeRuleRequest(message: ChangeRuleRequest, writer: Writer): voi
 
 export interface ChangeRuleResponse {
   header: ResponseHeader | undefined
+  quota: PrefixQuota | undefined
 }
 
 export const ChangeRuleResponse: MessageCodec<ChangeRuleResponse> = {
   name: 'metastore.v1.ChangeRuleResponse',
   create: (init = {}) => ({
     header: init.header,
+    quota: init.quota,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -628,6 +646,7 @@ export const ChangeRuleResponse: MessageCodec<ChangeRuleResponse> = {
 
 function readChangeRuleResponse(reader: Reader): ChangeRuleResponse {
   let header: ResponseHeader | undefined
+  let quota: PrefixQuota | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -638,16 +657,29 @@ function readChangeRuleResponse(reader: Reader): ChangeRuleResponse {
         reader.leave(outer)
         break
       }
+      case 18: {
+        const outer = reader.enter()
+        reader.once(quota)
+        quota = readPrefixQuota(reader)
+        reader.leave(outer)
+        break
+      }
       default:
         reader.skip(tag)
     }
   }
   return {
     header,
+    quota,
   }
 }
 
 function writeChangeRuleResponse(message: ChangeRuleResponse, writer: Writer): void {
+  if (message.quota !== undefined) {
+    const mark = writer.mark()
+    writePrefixQuota(message.quota, writer)
+    writer.message(18, mark)
+  }
   if (message.header !== undefined) {
     const mark = writer.mark()
     ResponseHeader.write(message.header, writer)

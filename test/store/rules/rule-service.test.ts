@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { anonymous } from '../../../src/base/caller.js'
 import { bytes, rejection } from '../../support/requests.js'
+import type { Store } from '../store-cluster.js'
 import {
   enableAuthFor,
   put,
@@ -63,6 +64,47 @@ test('rules need every member on this release', async () => {
   await wait(leader.cluster.addMember({ peerUrls: ['http://127.0.0.1:1'], isLearner: true }))
   await cluster.settled()
   expect(await rejection(wait(setQuota(leader, 'data/', { bytes: 1 })))).toBe('not-capable')
+})
+
+const setBytes = (store: Store, limit: number) =>
+  store.rules.change({
+    prefix,
+    setQuota: { bytes: limit, writesPerSecond: 0 },
+    keepWritesPerSecond: true,
+  })
+const setRate = (store: Store, writesPerSecond: number) =>
+  store.rules.change({ prefix, setQuota: { bytes: 0, writesPerSecond }, keepBytes: true })
+
+test('simultaneous changes of a prefix on different members all hold', async () => {
+  await using started = await startWithRules(3)
+  const { cluster, leader, wait } = started
+  const follower = await cluster.follower()
+  const changes = [
+    setBytes(leader, 5000),
+    setRate(follower, 20),
+    setSchema(follower, 'shop/', shop),
+  ]
+  await wait(Promise.all(changes))
+  expect((await wait(leader.rules.list({}))).rules).toMatchObject([
+    { quota: { bytes: 5000, writesPerSecond: 20 }, schemaBytes: expect.toSatisfy((n) => n > 0) },
+  ])
+  expect((await wait(setBytes(leader, 0))).quota).toEqual({ bytes: 0, writesPerSecond: 20 })
+  expect(await rejection(wait(setRate(leader, 0)))).toBe('invalid-rule')
+  const removal = leader.rules.change({ prefix, removeQuota: true, keepBytes: true })
+  expect(await rejection(wait(removal))).toBe('invalid-rule')
+})
+
+test.each([
+  ['0.11.0', false],
+  ['0.12.0', true],
+])('beside a member of %s, a limit is kept', async (version, isKeptByApply) => {
+  await using started = await startWithRules(3, {}, version)
+  const { cluster, wait, required } = started
+  const [store] = cluster.all() as [Store]
+  await wait(setQuota(store, 'shop/', { bytes: 1, writesPerSecond: 20 }))
+  expect(required).not.toContain('0.12.0')
+  expect((await wait(setBytes(store, 5000))).quota).toEqual({ bytes: 5000, writesPerSecond: 20 })
+  expect(required.has('0.12.0')).toBe(isKeptByApply)
 })
 
 test('only root changes rules, and others see those of the prefixes that they may read', async () => {

@@ -7,6 +7,7 @@ import type {
 } from '../../../src/domain/rules/schema-checker.js'
 import { inlineChecker } from '../../../src/schema/inline-checker.js'
 import { BcryptPasswords } from '../../../src/store/index.js'
+import { thisRelease } from '../../../src/store/mvcc/index.js'
 import { PermissionType, PrefixQuota, type PrefixSchema } from '../../../src/wire/index.js'
 import { bytes } from '../../support/requests.js'
 import { type ClusterOptions, idOf, type Store, StoreCluster } from '../store-cluster.js'
@@ -57,13 +58,20 @@ export class HookedChecker implements SchemaChecker {
   }
 }
 
-/** Starts published members that validate with a {@link HookedChecker}. */
-export async function startWithRules(count: number, options: ClusterOptions = {}) {
+/** Starts published members that validate with a {@link HookedChecker}. The last runs `version`. */
+export async function startWithRules(
+  count: number,
+  options: ClusterOptions = {},
+  version = thisRelease.version,
+) {
+  const required = new Set<string>()
   const checkers = Array.from({ length: count }, () => new HookedChecker())
   const cluster = await StoreCluster.start(
     (id) => ({
       schemaChecker: checkers[Number(id) - 1],
       passwords: new BcryptPasswords(4),
+      release: Number(id) === count ? { ...thisRelease, version } : thisRelease,
+      onRequiredVersion: (needed) => required.add(needed),
       ...options,
     }),
     count,
@@ -78,6 +86,8 @@ export async function startWithRules(count: number, options: ClusterOptions = {}
   return {
     cluster,
     leader,
+    /** The releases that the members' data has needed. */
+    required,
     wait: <T>(promise: Promise<T>) => cluster.wait(promise),
     checkerOf: (store: Store) => checkers[Number(idOf(store)) - 1] as HookedChecker,
     [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),

@@ -37,14 +37,20 @@ export function setQuota(command: Subcommand<'quota set'>, process: CommandProce
     reasonOf(command),
   ]
   const warn = (text: string) => printProblem(process.stderr, `warning: ${text}`)
+  const describe = (quota: PrefixQuota) => `the quota of ${quote(name)} to ${describeLimits(quota)}`
   const run = async (store: RemoteStore) => {
-    const quota = changedQuota((await findQuota(store, prefix))?.quota, limits)
-    const change = `the quota of ${quote(name)} to ${describeLimits(quota)}`
+    const setQuota = changedQuota((await findQuota(store, prefix))?.quota, limits)
     if (command.flags['dry-run']) {
-      const preview = { action: `set ${change}`, fields: limitsJson(prefix, quota) }
+      const preview = { action: `set ${describe(setQuota)}`, fields: limitsJson(prefix, setQuota) }
       return printPreview(preview, command, process)
     }
-    await changeRule(store, { prefix, setQuota: quota }, { reason })
+    // Another client may have changed the omitted limit since it was read.
+    const kept = {
+      keepBytes: limits.bytes === undefined,
+      keepWritesPerSecond: limits.writesPerSecond === undefined,
+    }
+    const { quota = setQuota } = await changeRule(store, { prefix, setQuota, ...kept }, { reason })
+    const change = describe(quota)
     // The quota is set by now, so a failure to measure it must not fail the command.
     const measured = quota.bytes > 0 && (await findQuota(store, prefix, true).catch(() => false))
     if (typeof measured !== 'object') {

@@ -9,7 +9,7 @@ import {
   type ChangeRule,
   ChangeRuleRequest,
   ChangeRuleResponse,
-  type PrefixQuota,
+  PrefixQuota,
   PrefixRule,
   type PrefixSchema,
   ResponseHeader,
@@ -30,10 +30,13 @@ export function ruleRequestError(request: ChangeRuleRequest): MetastoreError | u
   if ([setSchema, removeSchema, setQuota, removeQuota].filter(Boolean).length !== 1) {
     return invalidRule('the request must set or remove either a schema or a quota')
   }
+  if (keepsLimit(request) && (!setQuota || (request.keepBytes && request.keepWritesPerSecond))) {
+    return invalidRule('to keep one limit of a quota, the request must set the other')
+  }
   const problem =
     prefixProblem(prefix) ??
     (setSchema && schemaProblem(prefix, setSchema)) ??
-    (setQuota && quotaProblem(setQuota))
+    (setQuota && quotaProblem(setQuota, keepsLimit(request)))
   return problem === undefined ? undefined : invalidRule(problem)
 }
 
@@ -68,12 +71,38 @@ function schemaProblem(prefix: Buffer, schema: PrefixSchema): string | undefined
   return undefined
 }
 
-function quotaProblem({ bytes, writesPerSecond }: PrefixQuota): string | undefined {
+function quotaProblem(
+  { bytes, writesPerSecond }: PrefixQuota,
+  isPartial: boolean,
+): string | undefined {
   if (![bytes, writesPerSecond].every((limit) => Number.isSafeInteger(limit) && limit >= 0)) {
     return `the limits of a quota must be whole numbers from 0 to ${Number.MAX_SAFE_INTEGER}`
   }
-  if (bytes + writesPerSecond === 0) return 'a quota must limit bytes, writes per second or both'
-  return undefined
+  if (bytes + writesPerSecond > 0 || isPartial) return undefined
+  return 'a quota must limit bytes, writes per second or both'
+}
+
+export function keepsLimit({ keepBytes, keepWritesPerSecond }: ChangeRuleRequest): boolean {
+  return keepBytes || keepWritesPerSecond
+}
+
+/**
+ * Returns the equivalent request that sets both limits, given the prefix's rule.
+ * @throws Rejection `invalid-rule` if no limit would remain
+ */
+export function withKeptLimit(
+  request: ChangeRuleRequest,
+  rule: Rule | undefined,
+): ChangeRuleRequest {
+  const { prefix, setQuota: given, keepBytes, keepWritesPerSecond } = request
+  if (!keepsLimit(request)) return request
+  const setQuota = PrefixQuota.create({
+    bytes: (keepBytes ? rule?.quota : given)?.bytes ?? 0,
+    writesPerSecond: (keepWritesPerSecond ? rule?.quota : given)?.writesPerSecond ?? 0,
+  })
+  const problem = quotaProblem(setQuota, false)
+  if (problem !== undefined) throw invalidRule(problem)
+  return ChangeRuleRequest.create({ prefix, setQuota })
 }
 
 function invalidRule(problem: string): Rejection {
@@ -87,9 +116,9 @@ export function* applyChangeRule(
 ): Steps<CommandResult> {
   const error = ruleRequestError(request)
   if (error !== undefined) throw error
-  const { setSchema, removeSchema, setQuota, removeQuota } = request
   const prefix = toByteString(request.prefix)
   const before = rules.get(prefix)
+  const { setSchema, removeSchema, setQuota, removeQuota } = withKeptLimit(request, before)
   if ((removeSchema && !before?.schema) || (removeQuota && !before?.quota)) {
     const message = `${quotePrefix(prefix)} has no ${removeSchema ? 'schema' : 'quota'}`
     throw new Rejection('rule-not-found', message)
@@ -108,7 +137,7 @@ export function* applyChangeRule(
   }
   rules.set(stage, rule)
   const header = ResponseHeader.create({ revision: readable.revision })
-  return { response: ChangeRuleResponse.create({ header }) }
+  return { response: ChangeRuleResponse.create({ header, quota: rule.quota }) }
 }
 
 function requireRoom(others: readonly Rule[], rule: PrefixRule): void {
