@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { defaultExclude, defineConfig, type TestUserConfig } from 'vitest/config'
 import { FileReporter } from './test/runner/file-reporter.js'
+import { leanCollection, rareCollection } from './test/runner/v8-flags.js'
 import { effort } from './test/support/effort.js'
 import { coreOnly } from './test/support/scope.js'
 
@@ -13,6 +14,9 @@ const repeated = (patterns: string[]) => (isProjectNamed ? patterns : [])
 const isolated = {
   globalSetup: ['test/runner/global-setup.ts'],
   setupFiles: ['test/runner/process-setup.ts'],
+  execArgv: rareCollection,
+  // Keeps transformed modules between runs, keyed by their contents. `npm ci` clears the cache.
+  fsModuleCache: true,
 }
 
 // Reloading Vitest and the sources for each file takes longer than running most files.
@@ -25,8 +29,6 @@ const ordinary = {
   ...shared,
   expect,
   testTimeout: 120_000 * Math.max(1, effort),
-  // Keeps transformed modules between runs, keyed by their contents. `npm ci` clears the cache.
-  fsModuleCache: true,
 }
 
 /**
@@ -65,6 +67,8 @@ type Projects = Record<string, TestUserConfig>
 
 const fast = {
   ...ordinary,
+  // A laptop has many cores, and too little memory for a large heap on each.
+  execArgv: leanCollection,
   include: ['test/**/*.test.ts'],
   exclude: ['**/*.slow.test.ts', rare, 'test/cluster/**', tidy, ...suites],
 }
@@ -85,7 +89,7 @@ const projects: Projects = {
     testTimeout: Math.max(900_000, ordinary.testTimeout),
     hookTimeout: 900_000,
   },
-  bench: { ...ordinary, include: ['test/bench/**/*.{slow,rare}.test.ts'] },
+  bench: { ...ordinary, execArgv: [], include: ['test/bench/**/*.{slow,rare}.test.ts'] },
   cluster: { ...cluster, include: ['test/cluster/**/*.test.ts'] },
   compat: { ...compat, include: ['test/compat/**/*.test.ts'], exclude: [clientExamples] },
   // The first run downloads and compiles the libraries.
