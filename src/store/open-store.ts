@@ -37,6 +37,7 @@ import {
 import { requireRecordedUrls } from './membership/replacement-urls.js'
 import { SelfPublisher } from './membership/self-publisher.js'
 import { type Release, thisRelease } from './mvcc/index.js'
+import { chargesVersion } from './mvcc/release.js'
 import { OperationCounts } from './operation-counts.js'
 import { Proposer } from './proposer.js'
 import { Headers, ReplicatedState } from './replicated-state.js'
@@ -253,7 +254,12 @@ function connect(
   const { headers, members, clock, nextTurn, logger } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
-  const logMembers = () => startup.appliedLog?.setMembers(members.list())
+  const logMembers = () => {
+    const log = startup.appliedLog
+    if (log === undefined) return
+    log.standIns.isEnabled = !context.versions.hasOlderMember(chargesVersion)
+    log.setMembers(members.list())
+  }
   logMembers()
   state.onMembers(logMembers)
   const operations = new OperationCounts(clock)

@@ -52,6 +52,12 @@ interface PausedEntry {
   readonly reads: (() => void)[]
 }
 
+/**
+ * The WAL keeps an entry until the engine is durable up to it. The engine hurries only for the size
+ * of its rows, which large entries that change little never reach.
+ */
+const maxUnflushedLogBytes = 16 * 1024 * 1024
+
 /** Calls its listeners in the order in which they were added. None is ever replaced. */
 class Hook<First = void, Second = void> {
   readonly #listeners: ((first: First, second: Second) => void)[] = []
@@ -88,6 +94,7 @@ export class ReplicatedState implements StateMachine {
   readonly #durable = new Hook<number>()
   #compactedRevision: number
   #membersChanged = false
+  #unflushedLogBytes = 0
   #pausedEntry: PausedEntry | undefined
   /** The alarms last reported to the listeners. */
   #alarms: readonly unknown[] = []
@@ -245,7 +252,10 @@ export class ReplicatedState implements StateMachine {
 
   onDurable(listener: (index: number) => void): void {
     this.#durable.add(listener)
-    this.#engine.onDurable((index) => this.#durable.emit(index))
+    this.#engine.onDurable((index) => {
+      this.#unflushedLogBytes = 0
+      this.#durable.emit(index)
+    })
   }
 
   get revision(): number {
@@ -313,7 +323,9 @@ export class ReplicatedState implements StateMachine {
   ): void {
     this.#counts?.applied(command, outcome, timingOf(entry))
     const log = this.#log
-    log?.append(entry.term, entry.payload, outcome?.revision, this.#state.lastTimeMs)
+    const standIn = log?.standIns.next(entry.payload, command, outcome)
+    log?.append(entry.term, entry.payload, outcome?.revision, this.#state.lastTimeMs, standIn)
+    this.#unflushedLogBytes += entry.payload.length
     if (command === undefined) return
     const spec = specOf(command)
     if (log !== undefined && spec.changesLeasesOrAuth === true) {
@@ -330,6 +342,7 @@ export class ReplicatedState implements StateMachine {
   #finish(applied: readonly Applied[]): void {
     const { gaps } = this.#state
     this.#state.commit()
+    if (this.#unflushedLogBytes >= maxUnflushedLogBytes) this.#flush()
     this.#counts?.visible()
     for (const { outcome } of applied) {
       if (outcome !== undefined && outcome.eventCount > 0) this.#events.emit(outcome)
@@ -355,6 +368,12 @@ export class ReplicatedState implements StateMachine {
     if (this.#state.compactedRevision === this.#compactedRevision) return
     this.#compactedRevision = this.#state.compactedRevision
     this.#compacted.emit()
+  }
+
+  #flush(): void {
+    this.#unflushedLogBytes = 0
+    // The engine reports its own failure.
+    this.#engine.flush().catch(() => {})
   }
 
   #readEnded(): void {

@@ -12,6 +12,7 @@ import {
 import type { Target } from '../../src/archive/target/index.js'
 import { encodeSnapshot } from '../../src/store/backup/index.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
+import { StandIns } from '../../src/store/maintenance/stand-ins.js'
 import { KeyValueState } from '../../src/store/mvcc/index.js'
 import { Command, Stamp } from '../../src/wire/index.js'
 import { collect } from '../store/backup/memory-file.js'
@@ -26,6 +27,9 @@ export function at(timeMs: number, command: Command, stamp: Partial<Stamp> = {})
 /** A state machine that writes its own archive, without a member. */
 export class ArchivedState {
   hashes: RecordedHash[] = []
+  readonly standIns = new StandIns()
+  /** Every entry, as it is archived. */
+  readonly log: Uint8Array[] = []
   #entries: ArchivedEntry[] = []
   #after: Position
   #bases = 0
@@ -50,9 +54,11 @@ export class ArchivedState {
 
   async apply(...commands: Command[]): Promise<void> {
     for (const command of commands) {
-      const entry = { index: this.state.appliedIndex + 1, term: 1, data: Command.encode(command) }
-      this.#entries.push(entry)
-      const outcome = await this.state.apply(entry.index, 1, Command.decode(entry.data))
+      const [index, payload] = [this.state.appliedIndex + 1, Command.encode(command)]
+      const outcome = await this.state.apply(index, 1, Command.decode(payload))
+      const data = this.standIns.next(payload, command, outcome)?.data ?? payload
+      this.#entries.push({ index, term: 1, data })
+      this.log.push(data)
       this.state.commit()
       if (outcome?.compaction === undefined) continue
       this.hashes.push(

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { AppliedEntry } from '../../src/consensus/driver/index.js'
 import { MemoryEngine } from '../../src/store/engine/index.js'
 import { AppliedLog } from '../../src/store/index.js'
@@ -83,4 +83,13 @@ test('a write whose response is too large is still applied', async () => {
   const ranges = new Array<RequestOp>(300).fill(rangeOp('a'))
   await state.apply([txnEntry([putOp('a', 'v'.repeat(1024 * 1024)), ...ranges])])
   expect([counts.succeeded('txn'), counts.transactions]).toEqual([1, 1])
+})
+
+test('large entries that change nothing make the engine durable, so that the WAL can drop them', async () => {
+  const engine = new MemoryEngine()
+  const flush = vi.spyOn(engine, 'flush')
+  const state = await ReplicatedState.open(engine)
+  const entry = txnEntry([rangeOp('a'.repeat(2 ** 20))])
+  for (let index = 1; index <= 40; index++) await state.apply([{ ...entry, index }])
+  expect(flush).toHaveBeenCalledTimes(2)
 })

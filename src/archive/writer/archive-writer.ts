@@ -132,6 +132,8 @@ export class ArchiveWriter {
   /** The entries after this one could not be read. */
   #unreadableIndex = -1
   #nextSegmentMs = 0
+  /** The log's `appendedBytes` at the last segment. */
+  #segmentedBytes = 0
   #isDraining = false
   #takingBase: Promise<void> | undefined
   #nextBaseMs = 0
@@ -341,7 +343,10 @@ export class ArchiveWriter {
 
   #untilSegment(archivedIndex: number): number {
     const { log, clock } = this.#options
-    if (this.#urgentIndex > archivedIndex && log.last.index > archivedIndex) return 0
+    if (log.last.index <= archivedIndex) return pollMs
+    if (this.#urgentIndex > archivedIndex) return 0
+    // Stand-ins are small, but after a crash only their originals are left, until the WAL moves on.
+    if (log.appendedBytes - this.#segmentedBytes >= segmentTargetBytes) return 0
     if (log.bytesAfter(archivedIndex) >= segmentTargetBytes) return 0
     if (log.lastChangeIndex <= archivedIndex) return pollMs
     return Math.max(0, Math.min(pollMs, this.#nextSegmentMs - clock.nowMs()))
@@ -353,7 +358,7 @@ export class ArchiveWriter {
     if (!this.#isDraining) this.#hashes.sample(this.#closing)
     this.#options.onSegmentDue?.()
     // Whatever does not fit into this segment follows without a pause.
-    const rest = log.last.index
+    const { last: rest, appendedBytes } = log
     const read = await this.#reader.read(tenure.run.position.index, segmentTargetBytes)
     if (read === undefined) {
       // Another member may have archived these entries. If not, the next tenure reports the gap.
@@ -365,7 +370,8 @@ export class ArchiveWriter {
     const afterIndex = tenure.run.position.index
     await tenure.run.append(read)
     if (startMs >= this.#nextSegmentMs + minCopyStartMs) tenure.pausedIndex ??= afterIndex
-    this.#urgentIndex = Math.max(this.#urgentIndex, rest)
+    this.#urgentIndex = Math.max(this.#urgentIndex, rest.index)
+    this.#segmentedBytes = appendedBytes
     this.#nextSegmentMs = startMs + intervalMs
     this.#advance(tenure)
   }

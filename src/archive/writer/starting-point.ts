@@ -1,4 +1,4 @@
-import type { AppliedLog } from '../../store/index.js'
+import { type AppliedLog, mayBeSameEntry } from '../../store/index.js'
 import {
   archiveFolder,
   type BaseId,
@@ -6,6 +6,7 @@ import {
   parseBaseName,
   parseRunName,
 } from '../format/files/names.js'
+import { isSamePosition } from '../format/files/position.js'
 import {
   claimKey,
   findTip,
@@ -179,10 +180,10 @@ export async function hasSameHistory(
   const { last } = log
   if (index > last.index || term > last.term || revision > last.revision) return false
   const known = log.positionAt(index)
-  if (known !== undefined && (known.term !== term || known.revision !== revision)) return false
+  if (known !== undefined && !isSamePosition(known, position)) return false
   const own = index === 0 ? undefined : await reader.read(index - 1, 0)
   const [first] = own?.entries ?? []
   if (first === undefined) return known === undefined ? undefined : true
   if (first.term !== term) return false
-  return entry === undefined || Buffer.compare(entry.data, first.data) === 0
+  return entry === undefined || mayBeSameEntry(entry.data, first.data)
 }

@@ -1,5 +1,7 @@
 import type { CommittedReader } from '../../consensus/driver/index.js'
 import type { SnapshotMember } from '../backup/index.js'
+import { EvictedStandIns } from './evicted-stand-ins.js'
+import { type StandIn, StandIns } from './stand-ins.js'
 
 /** The state after the entry at `index`. The same on every member. */
 export interface AppliedPosition {
@@ -13,7 +15,7 @@ export interface AppliedPosition {
 export interface LoggedEntry {
   readonly index: number
   readonly term: number
-  /** The encoded command. Empty if the entry has none. */
+  /** The encoded command, or its stand-in. Empty if the entry has none. */
   readonly data: Uint8Array
 }
 
@@ -36,7 +38,10 @@ interface Mark {
   readonly offset: number
 }
 
-/** Records of consecutive entries: term, revision, time and length, followed by the command. */
+/**
+ * Records of consecutive entries: term, revision, time, length, count and whether it is a stand-in,
+ * followed by the command. The count is the number of entries that share the record.
+ */
 interface Chunk {
   readonly before: Mark
   readonly bytes: Buffer
@@ -44,7 +49,21 @@ interface Chunk {
   used: number
 }
 
-const headerBytes = 28
+interface LogRecord extends Omit<AppliedPosition, 'index'> {
+  readonly firstIndex: number
+  readonly lastIndex: number
+  readonly isStandIn: boolean
+  readonly data: Uint8Array
+}
+
+/** The newest record, if its entries changed nothing. */
+interface Tail extends Required<StandIn> {
+  readonly view: DataView
+  readonly countAt: number
+}
+
+const headerBytes = 32
+const maxCount = 0xffff
 const maxChunkBytes = 256 * 1024
 /** These span at least 1 GiB of entries, which is more than the WAL retains. */
 const maxMarks = 4096
@@ -55,6 +74,7 @@ const maxMarks = 4096
  *
  * The newest entries are copied to memory. Older ones are read from the WAL while it has them, up
  * to a position that is still known. A slow reader therefore never holds anything back.
+ * Either way, it gets an entry's stand-in, unless the entry was applied before the last restart.
  */
 export class AppliedLog {
   /** The last entry that changed keys, leases, users or roles, or may have. */
@@ -68,7 +88,12 @@ export class AppliedLog {
   membershipKnown: Promise<void> = Promise.resolve()
   /** Called when {@link membership} has changed. */
   onMembership: (() => void) | undefined
+  /** The size of all appended entries, as if they had no stand-ins. */
+  appendedBytes = 0
+  readonly standIns = new StandIns()
   readonly #options: AppliedLogOptions
+  #evicted = new EvictedStandIns()
+  #tail: Tail | undefined
   #chunks: Chunk[] = []
   /** Known positions before the chunks, oldest first. */
   #marks: Mark[] = []
@@ -93,6 +118,9 @@ export class AppliedLog {
   restart({ index, term, revision, timeMs }: AppliedPosition): void {
     this.#chunks = []
     this.#marks = []
+    this.#evicted = new EvictedStandIns()
+    this.#tail = undefined
+    this.standIns.restart()
     this.#heldBytes = 0
     this.#cursor = undefined
     this.#index = index
@@ -103,25 +131,25 @@ export class AppliedLog {
   }
 
   /** Adds the next entry. `revision` is undefined if it has no command. */
-  append(term: number, data: Uint8Array, revision: number | undefined, timeMs: number): void {
-    const size = headerBytes + data.length
-    let chunk = this.#chunks[this.#chunks.length - 1]
-    if (chunk === undefined || chunk.used + size > chunk.bytes.length) chunk = this.#addChunk(size)
-    this.#index++
+  append(
+    term: number,
+    original: Uint8Array,
+    revision: number | undefined,
+    timeMs: number,
+    standIn?: StandIn,
+  ): void {
+    this.appendedBytes += headerBytes + original.length
+    const { data = original, asLast } = standIn ?? {}
+    if (asLast !== undefined && this.#extendTail(term, data, asLast)) return
+    const chunk = this.#chunkFor(data)
     this.#term = term
     this.#timeMs = timeMs
     if (revision !== undefined && revision > this.#revision) {
       this.#revision = revision
-      this.lastChangeIndex = this.#index
+      this.lastChangeIndex = this.#index + 1
     }
-    const { bytes, view, used } = chunk
-    view.setFloat64(used, term, true)
-    view.setFloat64(used + 8, this.#revision, true)
-    view.setFloat64(used + 16, timeMs, true)
-    view.setUint32(used + 24, data.length, true)
-    bytes.set(data, used + headerBytes)
-    chunk.used += size
-    this.#offset += size
+    this.#tail = asLast && { data, asLast, view: chunk.view, countAt: chunk.used + 28 }
+    this.#addRecord(chunk, data, standIn !== undefined)
   }
 
   /** Called at startup, and after entries or a snapshot that may have changed the members. */
@@ -133,6 +161,7 @@ export class AppliedLog {
   /** Frees the memory of entries before `index`. */
   release(index: number): void {
     while ((this.#chunks[1]?.before.position.index ?? index) < index) this.#dropChunk()
+    this.#evicted.release(index)
   }
 
   /** The size of the entries after `index`, to within a chunk. Infinity if not all are in memory. */
@@ -161,6 +190,7 @@ export class AppliedLog {
    * @throws MetastoreError `log-corrupt`; a system error
    */
   async read(index: number, maxBytes: number): Promise<AppliedEntries | undefined> {
+    this.#closeTail()
     const at = this.#chunks.findLastIndex(({ before }) => before.position.index <= index)
     if (at === -1) return this.#readWal(index, maxBytes)
     this.#cursor = undefined
@@ -179,27 +209,57 @@ export class AppliedLog {
     }
   }
 
+  #addRecord(chunk: Chunk, data: Uint8Array, isStandIn: boolean): void {
+    const { bytes, view, used } = chunk
+    view.setFloat64(used, this.#term, true)
+    view.setFloat64(used + 8, this.#revision, true)
+    view.setFloat64(used + 16, this.#timeMs, true)
+    view.setUint32(used + 24, data.length, true)
+    view.setUint16(used + 28, 1, true)
+    view.setUint8(used + 30, isStandIn ? 1 : 0)
+    bytes.set(data, used + headerBytes)
+    chunk.used += headerBytes + data.length
+    this.#offset += headerBytes + data.length
+    this.#index++
+  }
+
+  /** Entries that change nothing share a record, so that they push no changes out of memory. */
+  #extendTail(term: number, data: Uint8Array, asLast: Uint8Array): boolean {
+    const tail = this.#tail
+    if (tail === undefined || term !== this.#term) return false
+    const count = tail.view.getUint16(tail.countAt, true)
+    if (count === maxCount || Buffer.compare(data, tail.data) !== 0) return false
+    tail.view.setUint16(tail.countAt, count + 1, true)
+    this.#tail = { ...tail, asLast }
+    this.#index++
+    return true
+  }
+
+  /** Gives the last entry its final form for good, so that every read returns the same. */
+  #closeTail(): void {
+    if (this.#tail === undefined) return
+    const { view, countAt, asLast } = this.#tail
+    this.#tail = undefined
+    view.setUint16(countAt, view.getUint16(countAt, true) - 1, true)
+    this.#index--
+    this.#addRecord(this.#chunkFor(asLast), asLast, true)
+  }
+
   #readMemory(afterIndex: number, maxBytes: number, firstChunk: number): AppliedEntries {
     const entries: LoggedEntry[] = []
     let size = 0
-    let revision = 0
-    let timeMs = 0
-    scan: for (const { before, bytes, view, used } of this.#chunks.slice(firstChunk)) {
-      for (let at = 0, index = before.position.index + 1; at < used; index++) {
-        const end = at + headerBytes + view.getUint32(at + 24, true)
-        if (index > afterIndex) {
-          size += end - at
-          if (size > maxBytes && entries.length > 0) break scan
-          const data = bytes.subarray(at + headerBytes, end)
-          entries.push({ index, term: view.getFloat64(at, true), data })
-          revision = view.getFloat64(at + 8, true)
-          timeMs = view.getFloat64(at + 16, true)
-        }
-        at = end
+    let last: LogRecord | undefined
+    scan: for (const record of recordsOf(this.#chunks.slice(firstChunk), afterIndex)) {
+      const { firstIndex, lastIndex, term, data } = record
+      for (let index = Math.max(firstIndex, afterIndex + 1); index <= lastIndex; index++) {
+        size += headerBytes + data.length
+        if (size > maxBytes && last !== undefined) break scan
+        entries.push({ index, term, data })
+        last = record
       }
     }
-    const { index, term } = entries.at(-1) as LoggedEntry
-    return { entries, last: { index, term, revision, timeMs } }
+    const { term, revision, timeMs } = last as LogRecord
+    return { entries, last: { index: afterIndex + entries.length, term, revision, timeMs } }
   }
 
   async #readWal(afterIndex: number, maxBytes: number): Promise<AppliedEntries | undefined> {
@@ -219,8 +279,10 @@ export class AppliedLog {
       const read = await reader.read(last.index)
       if (read === undefined || size > Math.max(this.#options.maxBytes, maxBytes)) return undefined
       for (const entry of read.entries) {
-        entries.push(entry)
-        size += headerBytes + entry.data.length
+        // A view would keep the originals around it in memory.
+        const data = this.#evicted.get(entry.index) ?? Buffer.from(entry.data)
+        entries.push({ ...entry, data })
+        size += headerBytes + data.length
       }
     }
     this.#cursor = { index: last.index, reader }
@@ -231,11 +293,22 @@ export class AppliedLog {
     return { position: this.last, offset: this.#offset }
   }
 
+  #chunkFor(data: Uint8Array): Chunk {
+    const size = headerBytes + data.length
+    const chunk = this.#chunks[this.#chunks.length - 1]
+    return chunk && chunk.used + size <= chunk.bytes.length ? chunk : this.#addChunk(size)
+  }
+
   /** Chunks are never reused, because readers hold views of them. */
   #addChunk(leastBytes: number): Chunk {
     const { maxBytes } = this.#options
     const size = Math.max(leastBytes, Math.min(maxChunkBytes, maxBytes >> 2))
-    while (this.#chunks.length > 0 && this.#heldBytes + size > maxBytes) this.#dropChunk()
+    while (this.#chunks.length > 0 && this.#heldBytes + size > maxBytes) {
+      for (const record of recordsOf(this.#chunks.slice(0, 1), 0)) {
+        if (record.isStandIn) this.#evicted.add(record)
+      }
+      this.#dropChunk()
+    }
     const bytes = Buffer.allocUnsafeSlow(size)
     const chunk = { before: this.#end, bytes, view: new DataView(bytes.buffer), used: 0 }
     this.#chunks.push(chunk)
@@ -247,5 +320,28 @@ export class AppliedLog {
     const { before, bytes } = this.#chunks.shift() as Chunk
     this.#heldBytes -= bytes.length
     if (this.#marks.push(before) > maxMarks) this.#marks.shift()
+  }
+}
+
+/** Yields the records that have an entry after `afterIndex`. */
+function* recordsOf(chunks: readonly Chunk[], afterIndex: number): Generator<LogRecord> {
+  for (const { before, bytes, view, used } of chunks) {
+    for (let at = 0, lastIndex = before.position.index; at < used;) {
+      const firstIndex = lastIndex + 1
+      lastIndex += view.getUint16(at + 28, true)
+      const end = at + headerBytes + view.getUint32(at + 24, true)
+      if (lastIndex >= firstIndex && lastIndex > afterIndex) {
+        yield {
+          firstIndex,
+          lastIndex,
+          term: view.getFloat64(at, true),
+          revision: view.getFloat64(at + 8, true),
+          timeMs: view.getFloat64(at + 16, true),
+          isStandIn: view.getUint8(at + 30) === 1,
+          data: bytes.subarray(at + headerBytes, end),
+        }
+      }
+      at = end
+    }
   }
 }

@@ -36,6 +36,9 @@ export class EntryApplier {
   #staged: AppliedMeta
   #requiredVersion: string
   #gaps: RevisionGaps
+  /** The stage's write count before the current entry, and after its admission. */
+  #writesBefore = 0
+  #writesOnAdmission = 0
 
   constructor(
     parts: EntryApplierParts,
@@ -82,6 +85,8 @@ export class EntryApplier {
       this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
       return undefined
     }
+    const { stage } = this.#parts.writeParts
+    this.#writesBefore = stage.writeCount
     const { header } = command
     if (header !== undefined && header.requiredVersion !== '') {
       this.#require(header.requiredVersion, index)
@@ -92,6 +97,7 @@ export class EntryApplier {
     try {
       this.#parts.auth.admit(command)
       this.#parts.reservation.admit(command)
+      this.#writesOnAdmission = stage.writeCount
       const table = this.#parts.rules
       const rules = table.touchedBy(command)
       // CORRUPT rejects the write below, before it reads anything.
@@ -174,24 +180,37 @@ export class EntryApplier {
       compactedRevision: compactedRevision ?? previousRevision,
       quota,
     }
-    if (write.isResponseTooLarge) {
-      const error =
-        write.eventCount > 0
-          ? new MetastoreError('response-too-large')
-          : scanTooLarge('return more than a response can hold')
-      return new Outcome(error, revision, write)
-    }
-    if (compactedRevision === undefined) return new Outcome(response, revision, write)
-    const compaction = { revision: compactedRevision, previousRevision }
-    return new Outcome(response, revision, write, compaction)
+    const compaction =
+      compactedRevision === undefined
+        ? undefined
+        : { revision: compactedRevision, previousRevision }
+    const result = write.isResponseTooLarge ? responseErrorOf(write) : response
+    const outcome = new Outcome(result, revision, write, compaction)
+    // Other commands, such as a compaction, can change the state without staging a row.
+    if (write.eventCount === 0)
+      outcome.changedNothing = this.#stagedNothing && specOf(command).revision !== undefined
+    // Admission looks at branches that are not taken, too.
+    else if (this.#writesOnAdmission === this.#writesBefore) outcome.responseOfWrites = response
+    return outcome
+  }
+
+  get #stagedNothing(): boolean {
+    return this.#parts.writeParts.stage.writeCount === this.#writesBefore
   }
 
   /** @throws `error` unless it is a {@link Rejection} */
   #rejected(index: number, term: number, error: unknown): ApplyOutcome {
     if (!(error instanceof Rejection)) throw error
     this.#staged = { ...this.#staged, appliedIndex: index, appliedTerm: term }
-    return new Outcome(error, this.#staged.revision, undefined)
+    const outcome = new Outcome(error, this.#staged.revision, undefined)
+    outcome.changedNothing = this.#stagedNothing
+    return outcome
   }
+}
+
+function responseErrorOf({ eventCount }: WriteTransaction): MetastoreError {
+  if (eventCount > 0) return new MetastoreError('response-too-large')
+  return scanTooLarge('return more than a response can hold')
 }
 
 /** Checks the alarms and runs the handler. Most writes do the same inline, without a generator. */

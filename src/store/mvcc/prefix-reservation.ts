@@ -102,7 +102,7 @@ export class PrefixReservation {
   }
 
   #setOwner(owner: PrefixOwner): void {
-    this.#stage.set(prefixOwnerRow, Buffer.from(owner))
+    if (owner !== this.#owner) this.#stage.set(prefixOwnerRow, Buffer.from(owner))
     this.#isStale = true
   }
 

@@ -1,5 +1,6 @@
 import { brotliCompressSync, crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
+import { Command, CommandHeader } from '../../../src/wire/index.js'
 import { decodeApplyState } from '../../../src/archive/format/files/manifests.js'
 import { runFolder } from '../../../src/archive/format/files/names.js'
 import { decodeParts } from '../../../src/archive/format/files/segment.js'
@@ -206,6 +207,15 @@ describe('the catalogue', () => {
     await expect(archive.restore()).rejects.toThrow(new RegExp(`--timeline:\n  ${a} .*\n  ${b} `))
     expect(await archive.restore(undefined, a)).toBe('[1] 2 3 4 5 6')
     expect(await archive.restore(undefined, b)).toBe('[1] 2 x3 x4 x5')
+  })
+
+  test("one writer's stand-ins are no fork of another's entries", async () => {
+    const archive = new SampleArchive()
+    archive.base('a', 1)
+    const encode = (header) => Command.encode(Command.create({ header: CommandHeader.create(header) }))
+    await archive.run('a', [1, 3, 6], { data: encode({ user: 'ann' }) })
+    await archive.run('b', [2, 4], { parent: 'a', data: encode({ changedNothing: true }) })
+    expect((await readCatalogue(archive)).timelines).toHaveLength(1)
   })
 
   test('a timeline must be chosen unless only one holds the point', async () => {

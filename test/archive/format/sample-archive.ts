@@ -90,7 +90,7 @@ export class SampleArchive implements Target {
   }
 
   /** Writes a run that is cut at `bounds`, and returns the keys of its segments. */
-  async run(writer: string, bounds: number[], { timeline = '1', parent = '', text = '' } = {}) {
+  async run(writer: string, bounds: number[], { timeline = '1', parent = '', text = '', data = undefined as Buffer | undefined } = {}) {
     const [afterIndex = 0, ...ends] = bounds
     const run = { timeline: id(timeline), writer: id(writer), afterIndex }
     const common = { clusterId: 'c', member: 'm', parent: id(parent) || undefined }
@@ -100,7 +100,7 @@ export class SampleArchive implements Target {
       const entries = range(start + 1, end).map((index) => ({
         index,
         term: 1,
-        data: Buffer.from(`${text}${index}`),
+        data: data ?? Buffer.from(`${text}${index}`),
       }))
       const segment = {
         run,

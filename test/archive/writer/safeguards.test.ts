@@ -7,7 +7,9 @@ import { backupFiles } from '../../../src/archive/writer/backup-files.js'
 import { LogReader } from '../../../src/archive/writer/log-reader.js'
 import { readWholeFile, replaceFile } from '../../../src/base/disk/file-system.js'
 import { readArchive } from '../../../src/extras/backup/read-archive.js'
-import type { AppliedLog } from '../../../src/store/index.js'
+import { AppliedLog } from '../../../src/store/index.js'
+import { thisRelease } from '../../../src/store/mvcc/index.js'
+import { hasSameHistory } from '../../../src/archive/writer/starting-point.js'
 import { AuthUserAddRequest, Command } from '../../../src/wire/index.js'
 import { MemoryFiles } from '../../consensus/driver/memory-files.js'
 import { backgroundErrorLogger } from '../../support/listening-logger.js'
@@ -32,6 +34,29 @@ test('archived entries hold no password or token', async () => {
   expect(Command.decode(commands.at(-1) as Buffer).grantToken?.user).toBe('root')
   const secrets = ['secret', 'unused', token.split('.')[0] as string]
   expect(secrets.filter((secret) => Buffer.concat(commands).includes(secret))).toEqual([])
+})
+
+test.each([
+  ['0.11.0', true],
+  ['0.12.0', false],
+])('with a member on %s, a deletion of nothing stays whole: %s', async (version, isWhole) => {
+  const release = { ...thisRelease, version }
+  const store = await openMemberStore({ appliedLogBytes: 2 ** 20, release }, { tickMs: 1 })
+  onTestFinished(() => store.close())
+  const log = store.appliedLog as AppliedLog
+  await store.publish({ id: 7n, name: 'a', peerUrls: [], clientUrls: [] })
+  const key = Buffer.alloc(1000, 'k')
+  await store.deleteRange({ key })
+  const { entries = [] } = (await log.read(0, 2 ** 20)) ?? {}
+  expect(entries.some(({ data }) => Buffer.from(data).includes(key))).toBe(isWhole)
+})
+
+test("a copy's archive is not continued if only the time of its revision differs", async () => {
+  const log = new AppliedLog({ maxBytes: 4096, readWal: () => undefined })
+  log.append(1, Buffer.of(), 2, 50)
+  const isSame = (timeMs: number) =>
+    hasSameHistory({ position: { ...log.last, timeMs }, entry: undefined }, log, new LogReader(log))
+  expect([await isSame(50), await isSame(51)]).toEqual([true, false])
 })
 
 test('a hung backup directory takes only two threads', async () => {

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import {
   compressInline,
@@ -396,4 +397,34 @@ test('runs that cannot be started do not pile up folders', async () => {
       /\/run\.\w+\.part$/.test(path) ? Promise.reject(failed('ENOSPC', path)) : open(path, mode)
   })
   expect(paths.filter((path) => /-\d{16}$/.test(path))).toHaveLength(1)
+})
+
+test('rejected writes take no space, in an outage, after a takeover or after a crash', async () => {
+  const { cluster, objects, status, writers, put, archived, bases } = await archivedCluster()
+  const [first = ''] = writers()
+  const other = cluster.running.find((name) => name !== first) ?? ''
+  const reject = async (count: number) => {
+    for (let at = 0; at < count; at++) {
+      const request = { key: Buffer.from('k'), value: randomBytes(500_000), lease: 1n }
+      await expect(cluster.complete(cluster.store(other).put(request))).rejects.toThrow('lease')
+    }
+  }
+  cluster.bucket.isUnreachable = () => true
+  await put(other)
+  await reject(3)
+  cluster.bucket.isUnreachable = (name) => name === first
+  await archived(other)
+  // The archive keeps up with the WAL, although nothing changes.
+  const { archivedIndex = 0 } = status(other) ?? {}
+  await reject(9)
+  await cluster.until(() => status(other)?.archivedIndex === archivedIndex + 9)
+  // The archive ends with a stand-in, and the members now have only the original.
+  cluster.bucket.isUnreachable = () => false
+  for (const name of ['a', 'b', 'c']) cluster.kill(name)
+  for (const name of ['a', 'b', 'c']) cluster.launch(name)
+  await put(await cluster.converged())
+  await archived(other)
+  expect(await bases()).toEqual([[1]])
+  const segments = [...objects].filter(([name]) => name.endsWith('.seg'))
+  expect(Buffer.concat(segments.map(([, bytes]) => bytes)).length).toBeLessThan(5000)
 })

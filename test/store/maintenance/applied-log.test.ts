@@ -46,3 +46,31 @@ test('forgets entries beyond its memory, and those that are released', async () 
   expect(log.positionAt(92)).toBeUndefined()
   expect((await log.read(98, 0))?.entries).toEqual([entryAt(99)])
 })
+
+const standInAt = (index: number) => ({ data: Buffer.of(0), asLast: Buffer.of(0, index) })
+
+test('entries that change nothing push no change out of memory', async () => {
+  const log = new AppliedLog({ maxBytes: 1600, readWal: () => undefined })
+  log.append(1, Buffer.of(1), 2, 5)
+  for (let index = 2; index <= 70_000; index++) log.append(1, Buffer.of(2), 2, 5, standInAt(index))
+  expect(log.positionAt(69_000)).toEqual({ index: 69_000, term: 1, revision: 2, timeMs: 5 })
+  expect((await log.read(0, 100))?.entries.map(({ data }) => data[0])).toEqual([1, 0, 0])
+  log.append(1, Buffer.of(3), 3, 6)
+  const { entries = [], last } = (await log.read(69_998, 300)) ?? {}
+  expect(entries.map(({ data }) => [...data])).toEqual([[0], [0, 70_000 % 256], [3]])
+  expect(last).toEqual(log.last)
+})
+
+test('a read from the WAL returns the same stand-ins as one from memory', async () => {
+  const log = filledLog(0)
+  for (let index = 101; index <= 110; index++) {
+    log.append(1, entryAt(index).data, 50, 100, standInAt(index))
+  }
+  const read = async () =>
+    (await log.read(100, 1000))?.entries.slice(0, 10).map(({ data }) => [...data])
+  const fromMemory = await read()
+  for (let index = 111; index <= 150; index++) log.append(1, entryAt(index).data, index, index)
+  expect(log.bytesAfter(100)).toBe(Number.POSITIVE_INFINITY)
+  expect(fromMemory).toEqual([...Array(9).fill([0]), [0, 110]])
+  expect(await read()).toEqual(fromMemory)
+})

@@ -1,3 +1,4 @@
+import { mayBeSameEntry } from '../../../store/index.js'
 import type { BaseManifest } from '../files/manifests.js'
 import { areCompatible, type Position } from '../files/position.js'
 import type { ArchiveSegment } from '../files/segment.js'
@@ -156,7 +157,7 @@ function agree(segments: readonly ArchiveSegment[], probe: Position): boolean {
     first.at(-1)?.term === probe.term &&
     first.every(({ term, data }, at) => {
       const other = second[at]
-      return term === other?.term && Buffer.compare(data, other.data) === 0
+      return term === other?.term && mayBeSameEntry(data, other.data)
     })
   )
 }

@@ -1,8 +1,9 @@
 import type { MetastoreError } from '../../../base/errors/errors.js'
-import type { Event } from '../../../wire/index.js'
+import type { Command, Event } from '../../../wire/index.js'
 import { KeySet } from '../key-set.js'
 import type { WriteTransaction } from '../writes/write-transaction.js'
 import type { CommandResponse } from './command-spec.js'
+import { type EffectiveCommand, effectiveCommand } from './effective-command.js'
 
 export interface Compaction {
   readonly revision: number
@@ -23,12 +24,19 @@ export interface ApplyOutcome {
   /** Built lazily. Read it in the same tick as the commit, while the rows still exist. */
   readonly events: readonly Event[]
   readonly compaction?: Compaction | undefined
+  /** Whether the state is as it would be without the entry. Even a rejection can raise an alarm. */
+  readonly changedNothing: boolean
+  /** Takes the entry's command. Returns undefined if all of it is needed to repeat its changes. */
+  effectiveOf(command: Command): EffectiveCommand | undefined
 }
 
 export class Outcome implements ApplyOutcome {
   readonly response: CommandResponse | MetastoreError
   readonly revision: number
   readonly compaction: Compaction | undefined
+  changedNothing = false
+  /** The handler's response, if the entry's changes follow from its writes to keys alone. */
+  responseOfWrites: CommandResponse | undefined = undefined
   #made: readonly Event[] | undefined = undefined
   readonly #write: WriteTransaction | undefined
 
@@ -46,6 +54,11 @@ export class Outcome implements ApplyOutcome {
 
   get eventCount(): number {
     return this.#write?.eventCount ?? 0
+  }
+
+  effectiveOf(command: Command): EffectiveCommand | undefined {
+    const [response, write] = [this.responseOfWrites, this.#write]
+    return response && write && effectiveCommand(command, response, write)
   }
 
   get affectedKeys(): KeySet {

@@ -4,6 +4,8 @@ import { isChangeRow } from '../rows/rows.js'
 
 /** Uncommitted writes. Reads through the stage see them on top of the engine's rows. */
 export class Stage {
+  /** Counts every call that sets or deletes a row. */
+  writeCount = 0
   readonly #engine: Engine
   #changes = new Map<ByteString, Buffer | undefined>()
 
@@ -12,10 +14,12 @@ export class Stage {
   }
 
   set(row: ByteString, value: Buffer): void {
+    this.writeCount++
     this.#changes.set(row, value)
   }
 
   delete(row: ByteString): void {
+    this.writeCount++
     this.#changes.set(row, undefined)
   }
 

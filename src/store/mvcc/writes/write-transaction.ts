@@ -286,6 +286,11 @@ export class WriteTransaction implements KeyReader {
     return this.#changes.length
   }
 
+  /** The key of the change with this sub-revision. */
+  keyAt(sub: number): Buffer {
+    return (this.#changes[sub] as KeyValue).key
+  }
+
   /** All keys that were changed, and those between the keys of one run. */
   affectedKeys(): KeySet {
     const keyAt = (sub: number) => (this.#changes[sub] as KeyValue).byteKey
