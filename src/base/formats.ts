@@ -62,6 +62,8 @@ const storedFormats = {
   backupRules: { name: 'backup rules', introducedIn: { 1: '0.11.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
+  /** The optional fields `changed_nothing` and `original_checksum` in an archived command. Without them, it is the whole entry. */
+  archiveStandIn: { name: 'stand-in', introducedIn: { 1: '0.12.0' } },
   archiveRun: { name: 'run manifest', introducedIn: { 1: '0.4.0' } },
   /** The optional field `place` in a run manifest. Without it, a run under a member's name counts as that member's. */
   runPlace: { name: 'run place', introducedIn: { 1: '0.11.0' } },

@@ -1,6 +1,5 @@
 import { brotliCompressSync, crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
-import { Command, CommandHeader } from '../../../src/wire/index.js'
 import { decodeApplyState } from '../../../src/archive/format/files/manifests.js'
 import { runFolder } from '../../../src/archive/format/files/names.js'
 import { decodeParts } from '../../../src/archive/format/files/segment.js'
@@ -17,6 +16,7 @@ import {
   readCatalogue,
   snapshotName,
 } from '../../../src/archive/format/index.js'
+import { Command, CommandHeader } from '../../../src/wire/index.js'
 import { hourMs, id, position, range, SampleArchive } from './sample-archive.js'
 
 const atHour = (hour: number) => ({ kind: 'time' as const, timeMs: hour * hourMs })
@@ -212,7 +212,8 @@ describe('the catalogue', () => {
   test("one writer's stand-ins are no fork of another's entries", async () => {
     const archive = new SampleArchive()
     archive.base('a', 1)
-    const encode = (header) => Command.encode(Command.create({ header: CommandHeader.create(header) }))
+    const encode = (header) =>
+      Command.encode(Command.create({ header: CommandHeader.create(header) }))
     await archive.run('a', [1, 3, 6], { data: encode({ user: 'ann' }) })
     await archive.run('b', [2, 4], { parent: 'a', data: encode({ changedNothing: true }) })
     expect((await readCatalogue(archive)).timelines).toHaveLength(1)

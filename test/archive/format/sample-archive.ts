@@ -90,7 +90,11 @@ export class SampleArchive implements Target {
   }
 
   /** Writes a run that is cut at `bounds`, and returns the keys of its segments. */
-  async run(writer: string, bounds: number[], { timeline = '1', parent = '', text = '', data = undefined as Buffer | undefined } = {}) {
+  async run(
+    writer: string,
+    bounds: number[],
+    { timeline = '1', parent = '', text = '', data = undefined as Buffer | undefined } = {},
+  ) {
     const [afterIndex = 0, ...ends] = bounds
     const run = { timeline: id(timeline), writer: id(writer), afterIndex }
     const common = { clusterId: 'c', member: 'm', parent: id(parent) || undefined }

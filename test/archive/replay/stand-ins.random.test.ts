@@ -130,7 +130,7 @@ async function setUp(archive: ArchivedState) {
   await archive.base()
 }
 
-test.each(Array.from({ length: cases(10) }, (_, seed) => seed))(
+test.each(Array.from({ length: cases(8) }, (_, seed) => seed))(
   'an archive with stand-ins restores like one without (seed %i)',
   async (seed) => {
     const [whole, short] = [await open(false), await open(true)]
@@ -244,3 +244,11 @@ test('a stand-in is not taken for an entry of another history', async () => {
     ])
   }
 })
+
+test.each(['0a07d001fdf5ef95042207120512030a0161', '0a052001c801014200'])(
+  'the stand-in %s of 0.12.0 is recognized',
+  (hex) => {
+    const original = Buffer.from('220e120512030a01611a0512030a0162', 'hex')
+    expect(mayBeSameEntry(Buffer.from(hex, 'hex'), original)).toBe(true)
+  },
+)

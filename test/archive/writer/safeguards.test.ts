@@ -5,11 +5,11 @@ import { DirectoryTarget } from '../../../src/archive/target/directory-target.js
 import { openTarget } from '../../../src/archive/target/index.js'
 import { backupFiles } from '../../../src/archive/writer/backup-files.js'
 import { LogReader } from '../../../src/archive/writer/log-reader.js'
+import { hasSameHistory } from '../../../src/archive/writer/starting-point.js'
 import { readWholeFile, replaceFile } from '../../../src/base/disk/file-system.js'
 import { readArchive } from '../../../src/extras/backup/read-archive.js'
 import { AppliedLog } from '../../../src/store/index.js'
 import { thisRelease } from '../../../src/store/mvcc/index.js'
-import { hasSameHistory } from '../../../src/archive/writer/starting-point.js'
 import { AuthUserAddRequest, Command } from '../../../src/wire/index.js'
 import { MemoryFiles } from '../../consensus/driver/memory-files.js'
 import { backgroundErrorLogger } from '../../support/listening-logger.js'
@@ -45,6 +45,8 @@ test.each([
   onTestFinished(() => store.close())
   const log = store.appliedLog as AppliedLog
   await store.publish({ id: 7n, name: 'a', peerUrls: [], clientUrls: [] })
+  // The first write raises the required version.
+  await store.put({ key: Buffer.from('a') })
   const key = Buffer.alloc(1000, 'k')
   await store.deleteRange({ key })
   const { entries = [] } = (await log.read(0, 2 ** 20)) ?? {}
