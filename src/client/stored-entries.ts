@@ -64,8 +64,12 @@ export function transferStoreOf(store: ImportStore, reason?: string): TransferSt
         await store.txn(request, options?.isProbe ? { repeatable: true } : { reason }),
       )
     },
-    async import(changes, guards) {
-      const request = { changes: changes.map(keyChangeOf), guards: guards.map(compareOf) }
+    async import(changes, guards, options) {
+      const request = {
+        changes: changes.map(keyChangeOf),
+        guards: guards.map(compareOf),
+        isUndo: options?.isUndo,
+      }
       return revisionOf(await store.call(KeysService.import, request, { reason }))
     },
     kindOf,

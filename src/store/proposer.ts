@@ -17,6 +17,7 @@ import { checkProposal, type ProposalCheckParts } from './proposal-rules/check-p
 import { internalHeader, trustedHeaderOf } from './proposal-rules/headers.js'
 import { isOwnWrite } from './proposal-rules/own-writes.js'
 import { withQuotaBypass } from './proposal-rules/quota-bypass.js'
+import { withQuotaMargin } from './proposal-rules/quota-margin.js'
 import { isTooLarge } from './proposal-rules/request-size.js'
 import { checkScan, type ScanCheckParts } from './proposal-rules/scan-limit.js'
 import type { Proposed } from './replicated-state.js'
@@ -36,6 +37,8 @@ type WriteOptions = ProposeOptions &
     readonly isSizeChecked?: boolean
     /** An earlier attempt has waited for the write rates of its prefixes. */
     readonly isPaced?: boolean
+    /** The client says that the write undoes a revision. */
+    readonly isUndo?: boolean | undefined
   }
 
 export interface ProposerParts extends ProposalCheckParts {
@@ -47,33 +50,32 @@ export interface ProposerParts extends ProposalCheckParts {
   readonly maxRequestBytes: number
 }
 
-type Approve = (command: Command, options: WriteOptions) => Promise<unknown>
+/** Returns how to try a command again that apply has rejected, or undefined if that is final. */
+type NextAttempt = (
+  command: Command,
+  options: WriteOptions,
+  rejection: MetastoreError,
+) => (() => Promise<unknown>) | undefined
 
 class ProposedWrite implements Proposed {
   readonly command: Command
   readonly #options: WriteOptions
-  readonly #approve: Approve
+  readonly #nextAttempt: NextAttempt
 
-  constructor(command: Command, options: WriteOptions, approve: Approve) {
+  constructor(command: Command, options: WriteOptions, nextAttempt: NextAttempt) {
     this.command = command
     this.#options = options
-    this.#approve = approve
+    this.#nextAttempt = nextAttempt
   }
 
   get timing(): RequestTiming | undefined {
     return this.#options.timing
   }
 
-  /**
-   * A write can turn out to need an approval: this member had yet to apply the schema, or a
-   * transaction took another branch. The gate itself retries whatever it has validated.
-   */
-  retryAfter({ code }: MetastoreError): Promise<unknown> | undefined {
-    const { header, changeRule } = this.command
-    const wasValidated = header?.approval !== undefined || changeRule !== undefined
-    if (code !== 'schema-conflict' || wasValidated) return undefined
+  retryAfter(rejection: MetastoreError): Promise<unknown> | undefined {
+    const attempt = this.#nextAttempt(this.command, this.#options, rejection)
     // The caller is still applying entries.
-    return Promise.resolve().then(() => this.#approve(this.command, this.#options))
+    return attempt && Promise.resolve().then(attempt)
   }
 }
 
@@ -210,8 +212,18 @@ export class Proposer {
     return rejection === undefined ? this.#parts.ruleGate.pass(write) : Promise.reject(rejection)
   }
 
-  readonly #approve: Approve = (command, options) =>
-    this.#parts.ruleGate.approve(this.#gated(command, options))
+  readonly #nextAttempt: NextAttempt = (command, options, { code }) => {
+    const { ruleGate, versions } = this.#parts
+    if (code === 'prefix-quota-exceeded') {
+      const flagged = withQuotaMargin(versions, command, options.isUndo === true)
+      return flagged && (() => this.#complete(flagged, options))
+    }
+    // A write can turn out to need an approval: this member had yet to apply the schema, or a
+    // transaction took another branch. The gate itself retries whatever it has validated.
+    const wasValidated = command.header?.approval !== undefined || command.changeRule !== undefined
+    if (code !== 'schema-conflict' || wasValidated) return undefined
+    return () => ruleGate.approve(this.#gated(command, options))
+  }
 
   #gated<Response extends CommandResponse>(
     command: Command,
@@ -269,7 +281,7 @@ export class Proposer {
     const envelope = this.#encode(command)
     const rejection = this.#sizeErrorOf(command, envelope.bytes.length - proposalIdBytes, options)
     if (rejection !== undefined) return Promise.reject(rejection)
-    const proposed = new ProposedWrite(command, options, this.#approve)
+    const proposed = new ProposedWrite(command, options, this.#nextAttempt)
     const turn = isOwnWrite(command, options) ? { ...options, client: memberClient } : options
     return this.#parts.node.propose(envelope, proposed, turn) as Promise<Response>
   }

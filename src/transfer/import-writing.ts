@@ -89,8 +89,8 @@ export async function applyPlan(
 }
 
 /**
- * Returns a function that applies the changes in one revision and returns it, or applies none. That
- * function throws a {@link WriteConflict} if a key no longer has the mod revision of its `before`.
+ * Returns a function that applies an undo's changes in one revision and returns it, or applies none.
+ * It throws a {@link WriteConflict} if a key no longer has the mod revision of its `before`.
  * @throws if one revision cannot hold the changes, which a preview can therefore report
  */
 export async function prepareAtomicWrite(
@@ -109,7 +109,7 @@ export async function prepareAtomicWrite(
   }
   return async () => {
     const written = await (atomicLimits
-      ? store.import(changes, [])
+      ? store.import(changes, [], { isUndo: true })
       : store.transact(changes, changes.map(guardOf)))
     if (written === undefined) throw await findConflict(store, changes, defaultTransactionLimits)
     return written

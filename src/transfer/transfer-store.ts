@@ -42,7 +42,11 @@ export interface TransferStore {
     options?: { readonly isProbe: boolean },
   ): Promise<number | undefined>
   /** Sends `Keys.Import`, which also guards every key that it changes. */
-  import(changes: readonly Change[], guards: readonly Guard[]): Promise<number | undefined>
+  import(
+    changes: readonly Change[],
+    guards: readonly Guard[],
+    options?: { readonly isUndo: boolean },
+  ): Promise<number | undefined>
   kindOf(error: unknown): FailureKind
 }
 

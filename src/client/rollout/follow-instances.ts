@@ -18,7 +18,7 @@ import {
   Surveyor,
 } from './state/survey.js'
 
-/** `call` serves only undos. It may fail with `unimplemented`, as it does on etcd. */
+/** `call` serves only undos and quotas. It may fail with `unimplemented`, as it does on etcd. */
 export type InstancesStore = StoreCalls & Pick<RemoteStore, 'call'>
 
 export interface FollowOptions {

@@ -13,6 +13,9 @@ export const ruleLimits = {
   settings: 20_000,
   /** Their keys and values. */
   settingsBytes: 8 * mebibyte,
+  /** The margin of a byte quota is this percentage of it, but at least `minMarginBytes`. */
+  marginPercent: 10,
+  minMarginBytes: 256 * 1024,
 } as const
 
 /** The CPU time that compiling a schema and checking one prefix may take. */

@@ -57,7 +57,7 @@ export class Imports implements StoreImports {
       success: changes.map(operationOf),
     })
     checkTxn(txn, 2 * maxOperations)
-    const sized = { ...options, isSizeChecked: true }
+    const sized = { ...options, isSizeChecked: true, isUndo: request.isUndo }
     const { header, succeeded } = await this.#parts.proposer.propose<TxnResponse>({ txn }, sized)
     return ImportKeysResponse.create({ header, succeeded })
   }

@@ -13,14 +13,19 @@ import {
   GetSchemaResponse,
   type ListRulesRequest,
   ListRulesResponse,
+  QuotaMargin,
   RuleSummary,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type KeyRange, keepsLimit, ruleRequestError, withKeptLimit } from '../mvcc/index.js'
 import { chargesVersion } from '../mvcc/release.js'
+import { byteLimitOf, ceilingOf } from '../mvcc/rules/rule.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
 import { schemaNotFound } from './rule-errors.js'
+
+/** With less room than this, a report or the rollout state of a large fleet may not fit. */
+const rolloutWriteBytes = 32 * 1024
 
 type RuleServiceParts = QuotaUsageParts &
   Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate' | 'versions'>
@@ -35,7 +40,7 @@ export class RuleService implements StoreRules {
   }
 
   async list(
-    { withUsage }: Partial<ListRulesRequest>,
+    { withUsage, reportPrefix }: Partial<ListRulesRequest>,
     options: CallerOptions,
   ): Promise<ListRulesResponse> {
     const { node, state, headers } = this.#parts
@@ -55,7 +60,27 @@ export class RuleService implements StoreRules {
         }),
       )
     }
-    return ListRulesResponse.create({ header, rules: summaries })
+    const fullPrefixes = reportPrefix?.length ? await this.#fullAround(reportPrefix, options) : []
+    return ListRulesResponse.create({ header, rules: summaries, fullPrefixes })
+  }
+
+  /** The caller may be unable to read these prefixes, and learns no more than a rejected writer. */
+  async #fullAround(reportPrefix: Buffer, options: CallerOptions): Promise<Buffer[]> {
+    const { state, versions } = this.#parts
+    const { auth, rules } = state.keyValues
+    const reports = toByteString(reportPrefix)
+    auth.require(options.caller, { access: 'read', keys: under(reports) })
+    const margin = versions.canRequire(chargesVersion) ? QuotaMargin.ROLLOUT : undefined
+    const full: Buffer[] = []
+    for (const rule of rules.all) {
+      const { prefix } = rule
+      if (byteLimitOf(rule) === 0 || !reports.startsWith(prefix)) continue
+      const ceiling = ceilingOf(rule, margin)
+      const fullAt = ceiling - Math.min(rolloutWriteBytes, ceiling / 10)
+      if (rules.mostBytes(prefix) < fullAt) continue
+      if ((await this.#usage.current(prefix, options)) >= fullAt) full.push(fromByteString(prefix))
+    }
+    return full
   }
 
   async schema(

@@ -43,7 +43,8 @@ export function* writesOnlyClientKeys(
   return true
 }
 
-function writesOf(command: Command): Iterable<Write> {
+/** The puts and deletions in all branches of a command, or the range of a rollback. */
+export function writesOf(command: Command): Iterable<Write> {
   if (command.txn !== undefined) return writesOfTxn(command.txn)
   const write = command.put ?? command.deleteRange ?? rollbackOf(command)?.request
   return write === undefined ? [] : [write]

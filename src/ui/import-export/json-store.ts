@@ -47,10 +47,11 @@ export function transferStoreOf(server: Server, signal?: AbortSignal): TransferS
     readAtomicLimits: () => readAtomicLimits(server, signal),
     transact: (changes, guards) =>
       write('kv/txn', { compare: guards.map(compareOf), success: changes.map(operationOf) }),
-    import: (changes, guards) =>
+    import: (changes, guards, options) =>
       write('metastore/keys/import', {
         changes: changes.map(keyChangeOf),
         guards: guards.map(compareOf),
+        is_undo: options?.isUndo,
       }),
     kindOf,
   }

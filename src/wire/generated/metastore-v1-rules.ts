@@ -230,12 +230,14 @@ function writePrefixRule(message: PrefixRule, writer: Writer): void {
 
 export interface ListRulesRequest {
   withUsage: boolean
+  reportPrefix: Buffer
 }
 
 export const ListRulesRequest: MessageCodec<ListRulesRequest> = {
   name: 'metastore.v1.ListRulesRequest',
   create: (init = {}) => ({
     withUsage: init.withUsage ?? false,
+    reportPrefix: init.reportPrefix ?? emptyBuffer,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -249,11 +251,15 @@ export const ListRulesRequest: MessageCodec<ListRulesRequest> = {
 
 function readListRulesRequest(reader: Reader): ListRulesRequest {
   let withUsage = false
+  let reportPrefix = emptyBuffer
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
       case 8:
         withUsage = reader.bool()
+        break
+      case 18:
+        reportPrefix = reader.bytes()
         break
       default:
         reader.skip(tag)
@@ -261,16 +267,19 @@ function readListRulesRequest(reader: Reader): ListRulesRequest {
   }
   return {
     withUsage,
+    reportPrefix,
   }
 }
 
 function writeListRulesRequest(message: ListRulesRequest, writer: Writer): void {
+  if (message.reportPrefix.length > 0) writer.bytes(18, message.reportPrefix)
   if (message.withUsage) writer.bool(8, message.withUsage)
 }
 
 export interface ListRulesResponse {
   header: ResponseHeader | undefined
   rules: readonly RuleSummary[]
+  fullPrefixes: readonly Buffer[]
 }
 
 export const ListRulesResponse: MessageCodec<ListRulesResponse> = {
@@ -278,6 +287,7 @@ export const ListRulesResponse: MessageCodec<ListRulesResponse> = {
   create: (init = {}) => ({
     header: init.header,
     rules: init.rules ?? [],
+    fullPrefixes: init.fullPrefixes ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -292,6 +302,7 @@ export const ListRulesResponse: MessageCodec<ListRulesResponse> = {
 function readListRulesResponse(reader: Reader): ListRulesResponse {
   let header: ResponseHeader | undefined
   const rules: RuleSummary[] = []
+  const fullPrefixes: Buffer[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -308,6 +319,9 @@ function readListRulesResponse(reader: Reader): ListRulesResponse {
         reader.leave(outer)
         break
       }
+      case 26:
+        fullPrefixes.push(reader.bytes())
+        break
       default:
         reader.skip(tag)
     }
@@ -315,10 +329,14 @@ function readListRulesResponse(reader: Reader): ListRulesResponse {
   return {
     header,
     rules,
+    fullPrefixes,
   }
 }
 
 function writeListRulesResponse(message: ListRulesResponse, writer: Writer): void {
+  for (let index = message.fullPrefixes.length - 1; index >= 0; index--) {
+    writer.bytes(26, message.fullPrefixes[index] as Buffer)
+  }
   for (let index = message.rules.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writeRuleSummary(message.rules[index] as RuleSummary, writer)

@@ -25,6 +25,12 @@ const resent = new Set([
   'schema-conflict',
 ])
 
+function isResent({ rollbackWithoutRollouts, header }: Command, answer: string): boolean {
+  // By the member, so that it may use the quota's margin.
+  const getsMargin = rollbackWithoutRollouts !== undefined && !header?.quotaMargin
+  return resent.has(answer) || (getsMargin && answer === 'prefix-quota-exceeded')
+}
+
 /** A logged command and its result according to the model. */
 export interface AppliedCommand {
   readonly index: number
@@ -128,7 +134,7 @@ export class AppliedLog {
     const applied = { index, atMs: this.nowMs(), command, answer, revision, wrote }
     this.commands.push(applied)
     const tag = tagOf(command)
-    if (tag !== undefined && !resent.has(answer)) {
+    if (tag !== undefined && !isResent(command, answer)) {
       const earlier = this.byTag.get(tag)
       const once = earlier === undefined
       assert(once, `operation ${tag} was applied twice, at ${earlier?.index} and ${index}`)

@@ -6,6 +6,9 @@ import { assert } from './violation.js'
 /** What the manual says that a version costs, in addition to its key and value. */
 const versionOverheadBytes = 256
 
+/** What the manual says that a rollback may exceed a quota by. */
+const marginOf = (limit: number): number => Math.max(Math.floor(limit / 10), 256 * 1024)
+
 /** How a member decided an entry. */
 export interface Verdict {
   /** The error code, if it was rejected. */
@@ -54,7 +57,7 @@ export class RuleChecker {
     { rejection, revision }: Verdict,
   ): ModelResult {
     const isOverQuota = rejection === 'prefix-quota-exceeded'
-    if (free.events.length > 0) this.#checkQuotas(what, before, free, isOverQuota)
+    if (free.events.length > 0) this.#checkQuotas(what, command, { before, free }, isOverQuota)
     else
       assert(
         !isOverQuota || free.answer === 'lease-not-found',
@@ -72,13 +75,20 @@ export class RuleChecker {
     return result
   }
 
-  #checkQuotas(what: string, before: ModelState, free: ModelResult, isOverQuota: boolean): void {
+  #checkQuotas(
+    what: string,
+    command: Command,
+    { before, free }: { readonly before: ModelState; readonly free: ModelResult },
+    isOverQuota: boolean,
+  ): void {
+    const hasMargin = Boolean(command.header?.quotaMargin)
+    assert(!hasMargin || command.rollbackWithoutRollouts !== undefined, `${what} has a margin`)
     const added = versionsOf(free)
     const grown = [...this.#byteLimits].flatMap(([prefix, limit]) => {
       const own = added.filter(({ key }) => key.startsWith(prefix))
       if (limit === 0 || own.length === 0) return []
       const used = own.reduce((sum, { bytes }) => sum + bytes, this.usedBytes(prefix, before))
-      return { prefix, limit, used }
+      return { prefix, limit: limit + (hasMargin ? marginOf(limit) : 0), used }
     })
     const over = grown.find(({ used, limit }) => used > limit)
     if (over === undefined) {

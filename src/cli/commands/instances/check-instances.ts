@@ -7,6 +7,7 @@ import { changeNotesOf } from './change-notes.js'
 import { promoteStored, retryTrials } from './edit-records.js'
 import { type Finding, findUndo } from './find-undo.js'
 import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
+import { quotaStallOf } from './quota-stall.js'
 import { undoRejected } from './undo-on-reject.js'
 import { checkProblem } from './wait-verdict.js'
 import { type Wait, watchInstances } from './watch-instances.js'
@@ -74,10 +75,13 @@ export async function checkInstances(
     endpoints,
   }
   const notes = outage ? [] : await changeNotesOf(store, findings.slice(0, maxUndos))
+  const hasPassed = wait !== undefined && failure === undefined
+  const stall = outage || hasPassed ? undefined : await quotaStallOf(store, prefix)
   const warnings = [
     ...(promoted?.warnings ?? []),
     ...warningsOf(listing, prefix),
     outcome.warning ?? [],
+    stall ?? [],
     outage ? `the list may be out of date: ${outage}` : [],
   ].flat()
   return {

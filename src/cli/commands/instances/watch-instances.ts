@@ -8,6 +8,7 @@ import type { Instance, InstanceSurvey } from '../../../client/rollout/state/sur
 import { Attendance } from './attendance.js'
 import { pastOf } from './find-undo.js'
 import { type Change, followersOf, trackChange, unfollowedProblem } from './own-change.js'
+import { pollQuotaStall } from './quota-stall.js'
 import { progressOf } from './wait-progress.js'
 import { verdictOf } from './wait-verdict.js'
 
@@ -60,6 +61,10 @@ export async function watchInstances(
     outage = undefined
     return isOver
   }
+  const over = new CancelSource()
+  if (wait?.onProgress) {
+    void pollQuotaStall({ store, clock }, prefix, over, (stall) => onProgress(`waiting: ${stall}`))
+  }
   try {
     await followInstances({
       store,
@@ -71,6 +76,7 @@ export async function watchInstances(
     })
   } finally {
     timer?.cancel()
+    over.abort(undefined)
   }
   if (last === undefined) {
     throw new Error(`timed out before the reports were read${outage ? `: ${outage}` : ''}`)

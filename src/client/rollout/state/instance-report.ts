@@ -123,7 +123,7 @@ export function parseReport(text: string): ParsedReport {
   return { report: { ...normalized(json), member: parseMember(json.member) } }
 }
 
-/** Keeps the known fields, in a fixed order and within their limits. */
+/** Keeps the known fields within their limits, and in a fixed order, by which a server recognizes a report. */
 function normalized(report: InstanceReport): InstanceReport {
   const { host, pid, prefixes, exact, running, rejected, exited } = report
   return {

@@ -1,12 +1,12 @@
 import { hasCode } from '../../../base/errors/errors.js'
 import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
-import type { Command } from '../../../wire/index.js'
+import type { Command, CommandHeader } from '../../../wire/index.js'
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
 import { requireBoundedScan } from '../writes/scan-limit.js'
 import { countQuotaBytes } from './quota-bytes.js'
-import { byteLimitOf, type Rule } from './rule.js'
+import { byteLimitOf, ceilingOf, type Rule } from './rule.js'
 import { changedRevisionOf, stageChangedRevision } from './rule-rows.js'
 import type { RuleTable } from './rule-table.js'
 import { planWrite, type WritePlan } from './write-plan.js'
@@ -41,7 +41,7 @@ export function* applyUnderRules(
     plan = yield* planWrite(write, readable, { command, rules })
     // This precedes the store's own quota, so that a write over its prefix's cannot raise NOSPACE.
     if (header?.bypassesPrefixQuotas !== true) {
-      for (const rule of rules) yield* requireRoom(context, table, rule, plan)
+      for (const rule of rules) yield* requireRoom(context, table, rule, plan, header?.quotaMargin)
     }
     requireApproval(context, command, plan)
     const result = yield* run
@@ -67,18 +67,20 @@ function* requireRoom(
   table: RuleTable,
   rule: Rule,
   { growth }: WritePlan,
+  margin: CommandHeader['quotaMargin'],
 ): Steps<void> {
   const { prefix } = rule
-  const limit = byteLimitOf(rule)
+  const limit = ceilingOf(rule, margin)
   const added = growth.get(prefix)
   if (added === undefined || table.mostBytes(prefix) + added <= limit) return
   const used = table.knownBytes(prefix) ?? (yield* countQuotaBytes(write, readable, prefix))
   table.counted(prefix, used)
   if (used + added <= limit) return
+  const excess = margin ? 'exceeded, even with its margin for undo and rollouts' : 'exceeded'
   // The writer may lack read access, so the message has no sizes.
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is exceeded: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix`,
+    `the quota of ${quotePrefix(prefix)} is ${excess}: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix`,
   )
 }
 

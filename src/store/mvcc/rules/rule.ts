@@ -1,5 +1,11 @@
 import type { ByteString } from '../../../base/encoding/bytes.js'
-import type { PrefixQuota, PrefixSchema } from '../../../wire/index.js'
+import { ruleLimits } from '../../../domain/rules/rule-limits.js'
+import {
+  type CommandHeader,
+  type PrefixQuota,
+  type PrefixSchema,
+  QuotaMargin,
+} from '../../../wire/index.js'
 
 /** Immutable. A change of the schema or the quota replaces it. */
 export interface Rule {
@@ -13,4 +19,16 @@ export interface Rule {
 /** Returns 0 if the rule does not limit bytes. */
 export function byteLimitOf(rule: Rule | undefined): number {
   return rule?.quota?.bytes ?? 0
+}
+
+/**
+ * The use up to which a byte quota admits a write. Rollouts get only half of the margin, so that
+ * failing instances cannot use up the room for the undo that would repair them.
+ */
+export function ceilingOf(rule: Rule, margin: CommandHeader['quotaMargin']): number {
+  const limit = byteLimitOf(rule)
+  const { marginPercent, minMarginBytes } = ruleLimits
+  const bytes = Math.max(Math.floor((limit * marginPercent) / 100), minMarginBytes)
+  if (margin === QuotaMargin.UNDO) return limit + bytes
+  return margin === QuotaMargin.ROLLOUT ? limit + Math.floor(bytes / 2) : limit
 }

@@ -83,6 +83,19 @@ test('a dry run stops reading at the limit of a check', async () => {
   expect(await run('schema set a/ ~/s.json --dry-run')).toEqual(failure(1, 'cannot check "a/"'))
 })
 
+test('a full quota admits an undo, and instances names it once its margin is used up', async () => {
+  for (const value of [5, 95]) await run(`put shop/discount ${value}`)
+  await run('quota set shop/ --bytes 600')
+  const stall = 'the quota of "shop/" leaves no room for reports'
+  expect((await run('instances shop/live/')).err).not.toContain(stall)
+  expect((await run('undo 3 --yes')).code).toBe(0)
+  const key = bytes('shop/old/.rollout/0123456789abcdef/record')
+  await served.member.store.put({ key, value: Buffer.alloc(127 * 1024) })
+  expect((await run('instances shop/live/')).err).toContain(stall)
+  await run('quota set shop/ --bytes 1MB')
+  expect((await run('instances shop/live/')).err).not.toContain(stall)
+})
+
 test('a quota is set, replaced, listed and removed', async () => {
   await run(`put data/k ${'x'.repeat(250)}`)
   expect(await run('quota set data/ --bytes 1KiB --writes 200/s')).toEqual({

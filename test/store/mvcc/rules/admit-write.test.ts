@@ -5,9 +5,11 @@ import {
   AlarmRequest,
   AlarmType,
   Command,
+  CommandHeader,
   Compare,
   CompareTarget,
   PutRequest,
+  QuotaMargin,
   RequestOp,
   RollbackRequest,
   SetQuota,
@@ -151,6 +153,21 @@ describe('a byte quota', () => {
     expect(state.rules.knownBytes('data/')).toBeUndefined()
     expect(await resultOf(state, write)).toBe('ok')
     expect(await resultOf(state, write)).toBe('prefix-quota-exceeded')
+  })
+
+  test.each([
+    [1000, 'ROLLOUT', 128 * 1024],
+    [1000, 'UNDO', 256 * 1024],
+    [3_000_000, 'ROLLOUT', 150_000],
+    [3_000_000, 'UNDO', 300_000],
+  ] as const)('of %i has a margin for %s of %i', async (limit, kind, margin) => {
+    const state = await openState()
+    const header = CommandHeader.create({ quotaMargin: QuotaMargin[kind] })
+    const costing = (cost: number) => ({ ...put('data/a', 'x'.repeat(cost - 262)), header })
+    await applyAll(state, setQuota('data/', limit))
+    expect(await resultOf(state, costing(limit + margin + 1))).toBe('prefix-quota-exceeded')
+    expect(await resultOf(state, costing(limit + margin))).toBe('ok')
+    expect(await resultOf(state, costing(262))).toBe('prefix-quota-exceeded')
   })
 
   test('applies together with those that enclose it', async () => {
