@@ -8,6 +8,7 @@ import type { ForceOutcome } from '../consensus/driver/index.js'
 import { nodeDefaults, RaftNode, type RaftNodeOptions } from '../consensus/driver/index.js'
 import type { SchemaChecker } from '../domain/rules/schema-checker.js'
 import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
+import { ApplyTurns } from './apply-turns.js'
 import { AuthService, type AuthServiceParts } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
@@ -383,6 +384,7 @@ function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftN
       stamps,
       reads,
       ruleGate,
+      applyTurns: new ApplyTurns({ clock, node, requestBytes: budget.requests.capacity }),
       state,
       maxRequestBytes,
       admitsGrowth,

@@ -2,6 +2,7 @@ import { abortable, writeCanceledError } from '../base/async/cancel-signal.js'
 import type { Caller } from '../base/caller.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { requireReason } from '../base/reason.js'
+import { isPromise } from '../base/runtime/realm.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import {
   type Envelope,
@@ -12,14 +13,15 @@ import {
   type RaftNode,
 } from '../consensus/driver/index.js'
 import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
-import type { AuthTable, CommandResponse } from './mvcc/index.js'
+import { type ApplyTurns, needsTurn } from './apply-turns.js'
+import { type AuthTable, type CommandResponse, Rejection } from './mvcc/index.js'
+import { type ApplyCost, type CostParts, estimateCost } from './proposal-rules/apply-cost.js'
 import { checkProposal, type ProposalCheckParts } from './proposal-rules/check-proposal.js'
 import { internalHeader, trustedHeaderOf } from './proposal-rules/headers.js'
 import { isOwnWrite } from './proposal-rules/own-writes.js'
 import { withQuotaBypass } from './proposal-rules/quota-bypass.js'
 import { withQuotaMargin } from './proposal-rules/quota-margin.js'
 import { isTooLarge } from './proposal-rules/request-size.js'
-import { checkScan, type ScanCheckParts } from './proposal-rules/scan-limit.js'
 import type { Proposed } from './replicated-state.js'
 import type { GatedWrite, RuleGate } from './rules/rule-gate.js'
 import type { Stamps } from './stamps.js'
@@ -31,8 +33,8 @@ const idPlaceholder = new Uint8Array(proposalIdBytes)
 
 type WriteOptions = ProposeOptions &
   Pick<CallerOptions, 'caller' | 'timing' | 'reason'> & {
-    /** The data that the command adds, if the command itself does not show it. */
-    readonly growthBytes?: number
+    /** Set if the caller has planned the command. Otherwise the proposer estimates it. */
+    readonly applyCost?: ApplyCost
     /** The size limit was applied to the request from which the command was built. */
     readonly isSizeChecked?: boolean
     /** An earlier attempt has waited for the write rates of its prefixes. */
@@ -43,7 +45,9 @@ type WriteOptions = ProposeOptions &
 
 export interface ProposerParts extends ProposalCheckParts {
   readonly node: RaftNode
-  readonly reads: ScanCheckParts['reads']
+  readonly reads: CostParts['reads']
+  /** Owned by the proposer. */
+  readonly applyTurns: ApplyTurns
   readonly ruleGate: Pick<RuleGate, 'appliesTo' | 'hasPaced' | 'pass' | 'approve'>
   readonly stamps: Stamps
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
@@ -73,6 +77,8 @@ class ProposedWrite implements Proposed {
   }
 
   retryAfter(rejection: MetastoreError): Promise<unknown> | undefined {
+    // A costly write is retried once it has given up its turn, which the next attempt needs.
+    if (this.#options.outlastsCancel) return undefined
     const attempt = this.#nextAttempt(this.command, this.#options, rejection)
     // The caller is still applying entries.
     return attempt && Promise.resolve().then(attempt)
@@ -120,7 +126,7 @@ export class Proposer {
 
   /**
    * Resolves with the command's response once it is durable and applied. Waits its turn while
-   * too many writes are in flight or the engine has too many unflushed rows.
+   * too many writes, or too costly ones, are in flight or the engine has too many unflushed rows.
    * @throws MetastoreError `invalid-reason`, `not-capable`, `request-too-large`, `no-space`,
    * `scan-too-large`, the errors of {@link RuleGate.pass} and {@link RaftNode.propose}, and the errors
    * of the command itself
@@ -198,9 +204,45 @@ export class Proposer {
     options: WriteOptions,
   ): Promise<Response> {
     if (this.#parts.ruleGate.appliesTo(command)) return this.#passGate(command, options)
-    const scanChecked = checkScan(this.#parts, command, options)
-    if (scanChecked === undefined) return this.#complete(command, options)
-    return scanChecked.then(() => this.#complete(command, options))
+    return this.#charge(command, options)
+  }
+
+  #charge<Response extends CommandResponse>(
+    command: Command,
+    options: WriteOptions,
+  ): Promise<Response> {
+    const cost = this.#costOf(command, options)
+    if (isPromise(cost)) return cost.then((known) => this.#inTurn(command, options, known))
+    return this.#inTurn(command, options, cost)
+  }
+
+  #costOf(command: Command, options: WriteOptions): ApplyCost | Promise<ApplyCost> {
+    return options.applyCost ?? estimateCost(this.#parts, command, options)
+  }
+
+  #inTurn<Response extends CommandResponse>(
+    command: Command,
+    options: WriteOptions,
+    cost: ApplyCost,
+  ): Promise<Response> {
+    const { durationMs } = cost
+    if (!needsTurn(durationMs) || isOwnWrite(command, options))
+      return this.#complete(command, options, cost)
+    const proposed = this.#parts.applyTurns.run({
+      durationMs,
+      options,
+      sizeBytes: () => Command.encode(command).length,
+      propose: async (hasWaited) => {
+        // The keys may have grown beyond a limit meanwhile.
+        const current = hasWaited ? await this.#costOf(command, options) : cost
+        return this.#complete<Response>(command, { ...options, outlastsCancel: true }, current)
+      },
+    })
+    return proposed.catch((error: unknown) => {
+      const attempt = error instanceof Rejection && this.#nextAttempt(command, options, error)
+      if (!attempt) throw error
+      return attempt() as Promise<Response>
+    })
   }
 
   #passGate<Response extends CommandResponse>(
@@ -216,7 +258,7 @@ export class Proposer {
     const { ruleGate, versions } = this.#parts
     if (code === 'prefix-quota-exceeded') {
       const flagged = withQuotaMargin(versions, command, options.isUndo === true)
-      return flagged && (() => this.#complete(flagged, options))
+      return flagged && (() => this.#charge(flagged, options))
     }
     // A write can turn out to need an approval: this member had yet to apply the schema, or a
     // transaction took another branch. The gate itself retries whatever it has validated.
@@ -230,7 +272,7 @@ export class Proposer {
     options: WriteOptions,
   ): GatedWrite<Response> {
     const sizeBytes = Command.encode(command).length
-    return { command, sizeBytes, options, submit: (ready) => this.#complete(ready, options) }
+    return { command, sizeBytes, options, submit: (ready) => this.#charge(ready, options) }
   }
 
   #sizeErrorOf(command: Command, bytes: number, options: WriteOptions): MetastoreError | undefined {
@@ -242,10 +284,11 @@ export class Proposer {
   #complete<Response extends CommandResponse>(
     command: Command,
     options: WriteOptions,
+    cost: ApplyCost,
   ): Promise<Response> {
     if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
     const { stamps } = this.#parts
-    const rejection = checkProposal(this.#parts, command, options.growthBytes)
+    const rejection = checkProposal(this.#parts, command, cost)
     if (rejection !== undefined) return Promise.reject(rejection)
     if (stamps.appliesTo(command)) {
       const ready = stamps.ready()
@@ -314,6 +357,7 @@ export class Proposer {
   /** Rejects all later writes. Idempotent. */
   close(): void {
     this.#isClosed = true
+    this.#parts.applyTurns.close()
   }
 
   #encode(command: Command): Envelope {

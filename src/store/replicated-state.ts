@@ -31,6 +31,12 @@ import {
 } from './mvcc/index.js'
 import type { OperationCounts } from './operation-counts.js'
 
+/**
+ * Small entries can copy or return large values, and the log may hold thousands of them. After this
+ * many such bytes, apply waits for the disk and hands the responses over.
+ */
+const maxHeldBytes = 8 * 1024 * 1024
+
 /** Data attached to a local proposal. */
 export interface Proposed {
   /** Avoids decoding the entry. */
@@ -95,6 +101,8 @@ export class ReplicatedState implements StateMachine {
   #compactedRevision: number
   #membersChanged = false
   #unflushedLogBytes = 0
+  /** Copied since apply last waited for the disk. */
+  #copiedBytes = 0
   #pausedEntry: PausedEntry | undefined
   /** The alarms last reported to the listeners. */
   #alarms: readonly unknown[] = []
@@ -270,8 +278,13 @@ export class ReplicatedState implements StateMachine {
     const applied: Applied[] = []
     let done = 0
     let hasGrant = false
+    let responseBytes = 0
     this.#counts?.applying()
     for (const entry of entries) {
+      if (this.#copiedBytes > maxHeldBytes || responseBytes > maxHeldBytes) {
+        this.#finish(applied)
+        return this.#makeRoom().then(() => this.apply(entries.slice(done)))
+      }
       const command = commandOf(entry)
       const spec = command && specOf(command)
       // A lease's time is running, so the response to its grant must not wait for a long entry.
@@ -288,11 +301,19 @@ export class ReplicatedState implements StateMachine {
       }
       this.#commandApplied(command, outcome, entry)
       applied.push({ entry, outcome })
+      responseBytes += outcome?.responseBytes ?? 0
       // Permission changes take effect immediately, so earlier changes must become visible now: a
       // later entry may yield to readers before it completes.
       if (spec?.commitsAtOnce === true) this.#finish(applied.splice(0))
     }
     this.#finish(applied)
+  }
+
+  async #makeRoom(): Promise<void> {
+    await this.#options.pause?.()
+    if (this.#copiedBytes <= maxHeldBytes) return
+    this.#copiedBytes = 0
+    await this.#state.drained()
   }
 
   async #applyRest(
@@ -322,6 +343,7 @@ export class ReplicatedState implements StateMachine {
     entry: AppliedEntry,
   ): void {
     this.#counts?.applied(command, outcome, timingOf(entry))
+    this.#copiedBytes += outcome?.copiedBytes ?? 0
     const log = this.#log
     const standIn = log?.standIns.next(entry.payload, command, outcome)
     log?.append(entry.term, entry.payload, outcome?.revision, this.#state.lastTimeMs, standIn)

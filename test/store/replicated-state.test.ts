@@ -9,11 +9,12 @@ import {
   AlarmType,
   Command,
   PublishMember,
-  type RequestOp,
+  PutRequest,
+  RequestOp,
   TxnRequest,
 } from '../../src/wire/index.js'
 import { SimulatedClock } from '../sim/simulated-clock.js'
-import { putOp, rangeOp } from '../support/requests.js'
+import { bytes, putOp, rangeOp } from '../support/requests.js'
 
 /** Builds the first log entry: a locally proposed transaction. */
 function txnEntry(success: RequestOp[]): AppliedEntry {
@@ -93,3 +94,25 @@ test('large entries that change nothing make the engine durable, so that the WAL
   for (let index = 1; index <= 40; index++) await state.apply([{ ...entry, index }])
   expect(flush).toHaveBeenCalledTimes(2)
 })
+
+test.each([
+  [
+    'copy',
+    RequestOp.create({ requestPut: PutRequest.create({ key: bytes('a'), ignoreValue: true }) }),
+    2,
+  ],
+  ['return', rangeOp('a'), 0],
+])(
+  'small entries that %s a large value are applied a few at a time',
+  async (_what, operation, flushes) => {
+    const engine = new MemoryEngine()
+    const flush = vi.spyOn(engine, 'flush')
+    const reached: number[] = []
+    const pause = async () => void reached.push(state.appliedIndex)
+    const state = await ReplicatedState.open(engine, { pause })
+    await state.apply([txnEntry([putOp('a', 'v'.repeat(3_000_000))])])
+    await state.apply([2, 3, 4, 5, 6, 7, 8].map((index) => ({ ...txnEntry([operation]), index })))
+    expect([reached, state.appliedIndex]).toEqual([[4, 7], 8])
+    expect(flush).toHaveBeenCalledTimes(flushes)
+  },
+)

@@ -12,7 +12,8 @@ export function connectionOf(identity: string, connection: string): ClientId {
   return `${connection}\n${identity}`
 }
 
-function identityOf(client: ClientId): string {
+/** The client's user or certificate, or else the client itself. */
+export function identityOf(client: ClientId): string {
   return client.slice(client.indexOf('\n') + 1)
 }
 

@@ -119,6 +119,8 @@ export interface ProposeOptions {
    * proposal is forwarded to the current leader.
    */
   readonly onlyInTerm?: number | undefined
+  /** `signal` withdraws the proposal only while it is not submitted, so that its caller learns when it has left the log. */
+  readonly outlastsCancel?: boolean | undefined
   /** Whose turn the proposal takes if it has to wait. Defaults to the embedding program. */
   readonly client?: ClientId | undefined
 }

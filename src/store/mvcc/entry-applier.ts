@@ -16,7 +16,7 @@ import type { RuleTable } from './rules/rule-table.js'
 import { runSteps, type Steps } from './steps.js'
 import type { AppliedMeta } from './stored-state.js'
 import type { AlarmTable } from './tables/alarm-table.js'
-import { scanTooLarge } from './writes/scan-limit.js'
+import { scanTooLarge } from './writes/scan-meter.js'
 import { type WriteParts, WriteTransaction } from './writes/write-transaction.js'
 
 interface EntryApplierParts {

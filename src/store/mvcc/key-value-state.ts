@@ -26,6 +26,7 @@ import {
   readHistory,
   scanHistory,
 } from './reads/history.js'
+import { storedSize } from './reads/key-reader.js'
 import { OpenReads } from './reads/open-reads.js'
 import { PinnedHistory } from './reads/pinned-history.js'
 import {
@@ -75,6 +76,7 @@ import { estimateRowBytes, sweepStep } from './sweep-step.js'
 import type { SweepTarget } from './sweeper.js'
 import { AlarmTable } from './tables/alarm-table.js'
 import { LeaseTable } from './tables/lease-table.js'
+import type { SizeOf } from './writes/kept-values.js'
 import { Stage } from './writes/stage.js'
 import { executeTxn } from './writes/txn.js'
 
@@ -292,6 +294,11 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     return this.#applier.apply(index, term, command, isAwaited)
   }
 
+  /** See {@link Stage.drained}. */
+  drained(): Promise<void> {
+    return this.#stage.drained()
+  }
+
   /** Publishes all staged changes atomically. */
   commit(): void {
     const { staged, gaps } = this.#applier
@@ -354,6 +361,9 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     const reader = this.#reader(share)
     return reader.finish(read(reader, this.#committed, request))
   }
+
+  readonly sizeOf: SizeOf = (key, revision) =>
+    storedSize(this.#index, key, revision > 0 ? revision : this.revision)
 
   /** The keys attached to a lease, in order. */
   attachedKeys(lease: bigint): Buffer[] {

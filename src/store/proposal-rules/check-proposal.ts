@@ -4,31 +4,30 @@ import { type MemberVersions, makeRequire } from '../membership/members.js'
 import { chargesVersion } from '../mvcc/release.js'
 import { keepsLimit } from '../mvcc/rules/change-rule.js'
 import type { ReplicatedState } from '../replicated-state.js'
+import { type ApplyCost, flagLimits } from './apply-cost.js'
 import { type Disk, storageErrorOf } from './disk-space.js'
 import { flagReservedPrefix } from './reserved-prefix.js'
-import { flagScanLimit } from './scan-limit.js'
 import { skippedReadOf } from './skipped-revisions.js'
 
 export interface ProposalCheckParts extends Disk {
-  readonly versions: Pick<MemberVersions, 'rejectionOf' | 'canRequire'>
+  readonly versions: Pick<MemberVersions, 'rejectionOf' | 'isRequired' | 'canRequire'>
   readonly state: Pick<ReplicatedState, 'keyValues'>
 }
 
 /**
- * Completes a command's header with the flags and the version that it requires. `growthBytes` is the
- * data that it adds, if the command itself does not show that.
+ * Completes a command's header with the flags and the version that it requires.
  * @returns the reason why the command must not be proposed, if there is one
  */
 export function checkProposal(
   parts: ProposalCheckParts,
   command: Command,
-  growthBytes: number | undefined,
+  cost: ApplyCost,
 ): MetastoreError | undefined {
-  const storageError = storageErrorOf(parts, command, growthBytes)
+  const storageError = storageErrorOf(parts, command, cost.copiedBytes)
   if (storageError !== undefined) return storageError
   // The flags raise the required version, so they come before the version check.
   flagReservedPrefix(parts.state.keyValues, command)
-  flagScanLimit(parts.versions, command)
+  flagLimits(parts.versions, command, cost)
   const ruleChange = command.changeRule?.request
   if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)

@@ -17,7 +17,7 @@ export interface Disk {
 export function storageErrorOf(
   { engine, admitsGrowth }: Disk,
   command: Command,
-  growthBytes: number | undefined,
+  copiedBytes: number,
 ): MetastoreError | undefined {
   const { failure } = engine
   if (failure !== undefined && failure.code !== 'no-space') return failure
@@ -26,7 +26,7 @@ export function storageErrorOf(
     header?.keepsTopics === true ||
     header?.bypassesQuota === true ||
     (header === internalHeader && leaseGrant !== undefined)
-  const bytes = isExempt ? 0 : (growthBytes ?? costOf(command))
+  const bytes = isExempt ? 0 : costOf(command) + copiedBytes
   if (bytes === 0) return undefined
   return failure ?? (admitsGrowth?.(bytes) === false ? new MetastoreError('no-space') : undefined)
 }

@@ -26,7 +26,7 @@ import {
   type WritePlan,
 } from '../mvcc/index.js'
 import { rulesVersion } from '../mvcc/release.js'
-import { checkScan } from '../proposal-rules/scan-limit.js'
+import { estimateCost } from '../proposal-rules/apply-cost.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Effect, effectOf } from './edited-settings.js'
 import { Lanes, type LaneWrite } from './lanes.js'
@@ -186,7 +186,8 @@ export class RuleGate {
     using release = await this.#releases.claim(command)
     const isExempt = options.isPaced === true || command.header?.bypassesPrefixQuotas === true
     if (!isExempt) await this.#takeTokens(write, release !== undefined)
-    await checkScan(this.#parts, command, options)
+    // Finding its effect runs its compares and reads its kept values, so the limits come first.
+    await estimateCost(this.#parts, command, options)
     const effect = await this.#effectOf(write)
     return await (this.#needsLanes(command, effect) ? this.#approve(write) : write.submit(command))
   }

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { containErrors } from '../../../base/errors/contain-errors.js'
+import { systemClock } from '../../../base/time/clock.js'
 import { SocketPeer } from '../../../net/rpc/call-context.js'
 import { ChunkedBody } from './chunked-body.js'
 import { Exchange, type Fields, type Handshake } from './exchange.js'
@@ -62,7 +63,7 @@ export class Http1Server {
       if (response === undefined) socket.destroy()
       else respond(request, response, { request, socket, head })
     })
-    respondAfterHalfClose(this.#server)
+    respondAfterHalfClose(this.#server, systemClock)
     reportIdleConnections(this.#server)
     // Node starts checking timeouts on `listening`, which this server would otherwise never emit.
     this.#server.emit('listening')

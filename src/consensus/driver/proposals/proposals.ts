@@ -412,6 +412,7 @@ export class PendingProposal
   /** The end of the caller's own time limit, if it has one. */
   readonly #callerDeadlineMs: number | undefined
   readonly #onlyInTerm: number | undefined
+  readonly #outlastsCancel: boolean
 
   constructor(
     owner: ProposalOwner,
@@ -430,6 +431,7 @@ export class PendingProposal
     this.#submitDeadlineMs = submitDeadlineMs
     if (options.timeoutMs !== undefined) this.#callerDeadlineMs = nowMs + options.timeoutMs
     this.#onlyInTerm = options.onlyInTerm
+    this.#outlastsCancel = options.outlastsCancel === true
     this.#timeoutMs = timeoutMs
     this.envelope = envelope
   }
@@ -494,6 +496,10 @@ export class PendingProposal
   override respond(value: unknown): void {
     this.#owner.applied(this)
     super.respond(value)
+  }
+
+  override handleEvent(): void {
+    if (!this.#outlastsCancel || !this.isSubmitted) super.handleEvent()
   }
 
   protected override canceledError(reason: unknown): MetastoreError {

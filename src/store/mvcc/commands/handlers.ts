@@ -58,8 +58,8 @@ import { encodeLease } from '../tables/lease-table.js'
 import { recordAttributes, recordMembership } from '../tables/member-record.js'
 import { decodeRemovedMachines, rememberRemovedMachines } from '../tables/removed-machines.js'
 import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollback-plan.js'
-import { requireBoundedScan } from '../writes/scan-limit.js'
 import { executeTxn } from '../writes/txn.js'
+import { hasTxnLimits, requireTxnLimits } from '../writes/txn-limits.js'
 import type { CommandContext, CommandResult } from './command-spec.js'
 import { isUnnamedGrant } from './legacy.js'
 import { clearQuotaAlarms, freeBytes, rejectionOfGrowth } from './quota.js'
@@ -85,7 +85,7 @@ export function* applyTxn(
   request: TxnRequest,
   command: Command,
 ): Steps<CommandResult> {
-  if (command.header?.limitsScan === true) yield* requireBoundedScan(write, readable, request)
+  if (hasTxnLimits(command)) yield* requireTxnLimits(write, readable, command)
   return { response: yield* executeTxn({ reader: write, write, readable }, request) }
 }
 

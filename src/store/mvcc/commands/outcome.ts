@@ -28,6 +28,10 @@ export interface ApplyOutcome {
   readonly changedNothing: boolean
   /** Takes the entry's command. Returns undefined if all of it is needed to repeat its changes. */
   effectiveOf(command: Command): EffectiveCommand | undefined
+  /** The stored values that the entry wrote again, which its own size does not show. */
+  readonly copiedBytes?: number
+  /** The keys and values in its response. */
+  readonly responseBytes?: number
 }
 
 export class Outcome implements ApplyOutcome {
@@ -59,6 +63,14 @@ export class Outcome implements ApplyOutcome {
   effectiveOf(command: Command): EffectiveCommand | undefined {
     const [response, write] = [this.responseOfWrites, this.#write]
     return response && write && effectiveCommand(command, response, write)
+  }
+
+  get copiedBytes(): number {
+    return this.#write?.copiedBytes ?? 0
+  }
+
+  get responseBytes(): number {
+    return this.#write?.responseBytes ?? 0
   }
 
   get affectedKeys(): KeySet {

@@ -50,6 +50,11 @@ export class Comparison {
     this.#spans = reservesPrefix(reader) ? withoutReserved(span) : [span]
   }
 
+  /** The work so far. */
+  get scanned(): { readonly keys: number; readonly values: number; readonly bytes: number } {
+    return { keys: this.#keys, values: this.#rows, bytes: this.#bytes }
+  }
+
   /** Whether the scan limits of a page have been reached. */
   get isLong(): boolean {
     return (

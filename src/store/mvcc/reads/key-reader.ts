@@ -292,6 +292,13 @@ export function versionBytes(index: KeyIndex, record: number, version: number): 
   return index.records.keyBytes(record) + index.records.valueBytes(record)
 }
 
+/** Combined size of the key and its value at `revision`, or 0 if it did not exist. */
+export function storedSize(index: KeyIndex, key: Uint8Array, revision: number): number {
+  const record = index.find(key)
+  const version = index.versionAt(record, revision)
+  return version < 0 ? 0 : versionBytes(index, record, version)
+}
+
 /** A version whose row is not in the cache. */
 interface Missing {
   readonly record: number

@@ -4,7 +4,7 @@ import type { Command, CommandHeader } from '../../../wire/index.js'
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
-import { requireBoundedScan } from '../writes/scan-limit.js'
+import { requireTxnLimits } from '../writes/txn-limits.js'
 import { countQuotaBytes } from './quota-bytes.js'
 import { byteLimitOf, ceilingOf, type Rule } from './rule.js'
 import { changedRevisionOf, stageChangedRevision } from './rule-rows.js'
@@ -33,11 +33,11 @@ export function* applyUnderRules(
   run: Steps<CommandResult>,
 ): Steps<CommandResult> {
   const { write, readable, stage } = context
-  const { header, txn } = command
+  const { header } = command
   let plan: WritePlan | undefined
   let isConflict = false
   try {
-    if (txn && header?.limitsScan === true) yield* requireBoundedScan(write, readable, txn)
+    yield* requireTxnLimits(write, readable, command)
     plan = yield* planWrite(write, readable, { command, rules })
     // This precedes the store's own quota, so that a write over its prefix's cannot raise NOSPACE.
     if (header?.bypassesPrefixQuotas !== true) {

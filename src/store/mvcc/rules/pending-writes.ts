@@ -1,4 +1,9 @@
-import { type ByteString, fromByteString, toByteString } from '../../../base/encoding/bytes.js'
+import {
+  type ByteString,
+  emptyBuffer,
+  fromByteString,
+  toByteString,
+} from '../../../base/encoding/bytes.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
 import type { PutRequest } from '../../../wire/index.js'
 import { type KeyRange, KeySet } from '../key-set.js'
@@ -47,7 +52,7 @@ export class PendingWrites {
     let isLeased = (request.lease ?? 0n) !== 0n
     yield* this.#pace()
     if (ignoreValue || ignoreLease) {
-      const before = this.#current(key)
+      const before = this.#current(key, ignoreValue === true)
       if (before === undefined) return undefined
       if (ignoreValue) value = before.value
       if (ignoreLease) isLeased = before.isLeased
@@ -108,11 +113,15 @@ export class PendingWrites {
     })
   }
 
-  #current(key: Buffer): PendingPut | undefined {
+  #current(key: Buffer, needsValue: boolean): PendingPut | undefined {
     const name = toByteString(key)
     if (this.#puts.has(name) || this.#deleted.has(name)) return this.#puts.get(name)
-    const stored = this.#read(key)
-    return stored && { key, value: stored.value, isLeased: stored.lease !== 0n }
+    const { index } = this.#reader
+    const record = index.find(key)
+    const version = index.versionAt(record, this.#revision)
+    if (version < 0) return undefined
+    const value = (needsValue ? this.#read(key)?.value : undefined) ?? emptyBuffer
+    return { key, value, isLeased: factsOf(this.#reader, record, version).lease !== 0n }
   }
 
   #read(key: Buffer): ReturnType<typeof readKey> {

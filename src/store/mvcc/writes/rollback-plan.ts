@@ -5,6 +5,7 @@ import type { KeyReader } from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
+import type { Scanned } from './scan-meter.js'
 import type { KeyWrite } from './write-transaction.js'
 
 // These limits decide the outcome of a log entry, so changing them needs a new required version.
@@ -33,6 +34,8 @@ export interface RollbackPlan {
   /** Quota cost in bytes. */
   readonly cost: number
   readonly summary: Omit<RollbackResponse, 'header'>
+  /** About the work of planning it again, and of {@link requireUnchanged}. It differs between members. */
+  readonly scanned: Scanned
 }
 
 /**
@@ -78,7 +81,21 @@ export function* planRollback(
     }
     return true
   })
-  return { writes, cost, summary }
+  return { writes, cost, summary, scanned: withPreviewCheck(comparison.scanned, reader, request) }
+}
+
+/** The check walks the keys again, and may read every version that was replaced since the preview. */
+function withPreviewCheck(
+  scanned: Scanned,
+  { index: { past } }: KeyReader,
+  { ifUnchangedSince }: RollbackRequest,
+): Scanned {
+  if (ifUnchangedSince === 0) return scanned
+  return {
+    keys: 2 * scanned.keys,
+    values: scanned.values + past.endAt(Number.POSITIVE_INFINITY) - past.endAt(ifUnchangedSince),
+    bytes: scanned.bytes + past.replacedBytes - past.replacedBytesAt(ifUnchangedSince),
+  }
 }
 
 /** Whether a key's version at the target revision must not be written again. */

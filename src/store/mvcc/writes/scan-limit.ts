@@ -1,206 +1,166 @@
-import { keyAfter } from '../../../base/encoding/bytes.js'
-import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
 import {
   type Compare,
   CompareTarget,
   type RangeRequest,
+  type RequestOp,
   SortOrder,
   SortTarget,
   type TxnRequest,
 } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
-import { isChosen, isFiltered } from '../reads/chosen-range.js'
-import {
-  type KeyReader,
-  otherWork,
-  spanOf,
-  type Take,
-  versionBytes,
-  walkKeys,
-} from '../reads/key-reader.js'
+import { isChosen, isFiltered, passesFilters } from '../reads/chosen-range.js'
+import { factsOf, type KeyReader, type Take, versionBytes } from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
-import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
 import { OwnPuts } from './own-puts.js'
+import { type Census, countedKeysPerKey, ScanMeter, type Scanned, spanOrKey } from './scan-meter.js'
+import { mayDropValue, shapeOf } from './txn-shape.js'
 
 // These numbers decide the outcome of a log entry, so changing them needs a new required version.
-/** Keys that are examined in the index. */
-const maxKeys = 5_000_000
-/** Keys whose rows are read, or that are returned. */
-const maxValues = 500_000
-/** The size of the rows that are read but not returned. A response has its own limit. */
-const maxMebibytes = 512
-/** The index counts keys, and passes deleted ones, a leaf at a time. */
-const countedKeysPerKey = 100
-/** A read at an earlier revision cannot skip the deleted keys in the leaf of a changed key. */
-const keysPerChangedKey = 16
+/** A read at an earlier revision examines the whole leaf of a changed key. */
+const neighborsPerChangedKey = 255
+/** Deleted neighbors are much faster to pass, so fewer of them count. */
+const deletionsPerChangedKey = 15
 
-/** Looking at a slot of the index is this much faster than reading a key. */
-const slotsPerKey = 64
-
-/** The parts of a transaction whose work the size of its request and response does not bound. */
-export interface Scans {
-  ranges: number
-  /** Reads of a single key's value that do not return it. */
-  values: number
-}
-
-/** Counts the scans in both branches, at every level. */
-export function scansOf(txn: TxnRequest, scans: Scans = { ranges: 0, values: 0 }): Scans {
-  for (const { rangeEnd, target } of txn.compare) {
-    if (rangeEnd.length > 0) scans.ranges++
-    else if (target === CompareTarget.VALUE) scans.values++
-  }
-  for (const branch of [txn.success, txn.failure]) {
-    for (const { requestRange, requestDeleteRange, requestTxn } of branch) {
-      if (requestTxn !== undefined) scansOf(requestTxn, scans)
-      else if ((requestRange ?? requestDeleteRange)?.rangeEnd.length) scans.ranges++
-      else if (requestRange !== undefined && mayDropValue(requestRange)) scans.values++
-    }
-  }
-  return scans
-}
-
-function mayDropValue(request: RangeRequest): boolean {
-  return request.keysOnly || request.countOnly || isFiltered(request)
+export interface ScanEstimate extends Scanned {
+  /** About the size of the values that its ranges return. No limit depends on it. */
+  readonly returnedBytes: number
 }
 
 /**
- * Checks an upper bound of a transaction's scans, from the index alone. It counts both branches and
- * only readable versions, so it is the same on every member, whatever has been swept or cached.
+ * Estimates the scans of a transaction's compares and of its more expensive branch.
  * @throws Rejection `scan-too-large`
  */
-export function* requireBoundedScan(
+export function requireBoundedScan(
   reader: KeyReader,
   readable: Readable,
   txn: TxnRequest,
-): Steps<void> {
-  yield* new ScanMeter(reader, readable, new OwnPuts(txn)).txn(txn)
+): Steps<ScanEstimate> {
+  return new Estimator(reader, readable, txn).run(txn)
 }
 
-export function scanTooLarge(excess: string): Rejection {
-  const message = `${errorCatalogue['scan-too-large'].message}: it would ${excess}; use fewer or smaller ranges, or read them in a separate request`
-  return new Rejection('scan-too-large', message)
-}
-
-class ScanMeter {
+class Estimator {
   readonly #reader: KeyReader
   readonly #readable: Readable
+  readonly #meter: ScanMeter
   readonly #puts: OwnPuts
-  #keys = 0
-  #values = 0
-  #bytes = 0
-  /** Index slots and leaves that this check has examined since its last pause. */
-  #work = 0
+  readonly #deletes: boolean
+  #returnedBytes = 0
 
-  constructor(reader: KeyReader, readable: Readable, puts: OwnPuts) {
+  constructor(reader: KeyReader, readable: Readable, txn: TxnRequest) {
     this.#reader = reader
     this.#readable = readable
-    this.#puts = puts
+    this.#meter = new ScanMeter(reader)
+    this.#puts = new OwnPuts(txn)
+    this.#deletes = shapeOf(txn).deletions > 0
   }
 
-  *txn({ compare, success, failure }: TxnRequest): Steps<void> {
-    for (const each of compare) yield* this.#compare(each)
-    for (const { requestRange, requestDeleteRange, requestTxn } of [...success, ...failure]) {
-      if (requestTxn !== undefined) yield* this.txn(requestTxn)
-      else if (requestRange !== undefined) yield* this.#range(requestRange)
+  *run({ compare, success, failure }: TxnRequest): Steps<ScanEstimate> {
+    const meter = this.#meter
+    yield* this.#compares(compare)
+    const compared = meter.total
+    yield* this.#operations(success)
+    const succeeded = meter.total
+    meter.total = compared
+    yield* this.#operations(failure)
+    const failed = meter.total
+    return {
+      keys: Math.max(succeeded.keys, failed.keys),
+      values: Math.max(succeeded.values, failed.values),
+      bytes: Math.max(succeeded.bytes, failed.bytes),
+      returnedBytes: this.#returnedBytes,
+    }
+  }
+
+  /** Both branches of a nested transaction count, or the limits would not bound this estimate's own work. */
+  *#operations(operations: readonly RequestOp[]): Steps<void> {
+    for (const { requestRange, requestDeleteRange, requestTxn } of operations) {
+      if (requestTxn !== undefined) {
+        yield* this.#compares(requestTxn.compare)
+        yield* this.#operations([...requestTxn.success, ...requestTxn.failure])
+      } else if (requestRange !== undefined) yield* this.#range(requestRange)
       else if (requestDeleteRange?.rangeEnd.length) {
-        const span = spanOf(requestDeleteRange.key, requestDeleteRange.rangeEnd)
-        const keys = yield* this.#keysSince(span, this.#readable.revision)
-        this.#charge(Math.ceil(keys / countedKeysPerKey), 0, 0)
+        const keys = yield* this.#count(spanOrKey(requestDeleteRange))
+        this.#meter.charge(Math.ceil(keys / countedKeysPerKey))
       }
     }
   }
 
   /** Compares run before the first put. */
-  *#compare(compare: Compare): Steps<void> {
+  *#compares(compares: readonly Compare[]): Steps<void> {
     const { revision } = this.#readable
-    const readsValues = compare.target === CompareTarget.VALUE
-    if (!readsValues && compare.rangeEnd.length === 0) return
-    const span = spanOrKey(compare)
-    if (readsValues) yield* this.#chargeValues(span, { revision, limit: 0 })
-    else this.#charge(yield* this.#keysSince(span, revision), 0, 0)
+    for (const compare of compares) {
+      if (compare.target === CompareTarget.VALUE)
+        yield* this.#meter.chargeValues(spanOrKey(compare), { revision, limit: 0 })
+      else if (compare.rangeEnd.length > 0)
+        this.#meter.charge(yield* this.#count(spanOrKey(compare)))
+    }
+  }
+
+  *#count(span: KeySpan): Steps<number> {
+    return (yield* this.#meter.census(span, this.#readable.revision)).present
   }
 
   *#range(request: RangeRequest): Steps<void> {
     const isPoint = request.rangeEnd.length === 0
     if (isPoint && !mayDropValue(request)) return
+    const meter = this.#meter
     const { revision: latest, compactedRevision } = this.#readable
-    // The index has no details of previous versions, so their rows are read instead.
     const isPast = request.revision > 0
     const revision = isPast
       ? Math.min(Math.max(request.revision, compactedRevision), latest)
       : latest
     const span = spanOrKey(request)
     const own = this.#puts.within(span)
-    const keys = own.keys + (yield* this.#keysSince(span, revision))
+    const census = yield* meter.census(span, revision)
     const chooses = !request.countOnly && isChosen(request)
-    this.#charge(chooses || isPast ? keys : Math.ceil(keys / countedKeysPerKey), 0, 0)
-    const limit = Math.max(request.limit, 0)
-    if (isPoint || (chooses && (isPast || request.sortTarget === SortTarget.VALUE))) {
-      this.#charge(0, own.keys, own.bytes)
-      yield* this.#chargeValues(span, { revision, limit: 0 })
-    } else if (request.countOnly) return
-    else if (isPast && request.keysOnly) {
-      const reverse = request.sortOrder === SortOrder.DESCEND
-      yield* this.#chargeValues(span, { revision, limit, reverse })
-    } else this.#charge(0, Math.min(limit || keys, keys), 0)
-  }
+    // Its own changes turn the versions at an earlier revision into previous ones.
+    const mayChange = isPast && (this.#deletes || own.keys > 0)
+    const keys = own.keys + census.unchanged
+    const examined =
+      chooses || mayChange ? keys : Math.min(keys, census.changed * neighborsPerChangedKey)
+    meter.charge(examined + Math.ceil((keys - examined) / countedKeysPerKey))
+    yield* this.#chargeChanges(span, revision, census)
 
-  /** Counts the keys that exist, and weights those that were put or deleted after `revision`. */
-  *#keysSince(span: KeySpan, revision: number): Steps<number> {
-    const { index, keysPerTurn } = this.#reader
-    const { records } = index
-    const maxWork = keysPerTurn * slotsPerKey
-    let keys = 0
-    for (let start: Uint8Array | undefined = span.start; start !== undefined;) {
-      yield* this.#pace()
-      start = index.visitLeaves({ start, end: span.end }, (leaf, from, to) => {
-        if (this.#work >= maxWork + keysPerTurn) return false
-        const isUnchanged = leaf.changedAt <= revision
-        this.#work += isUnchanged ? 1 : to - from
-        if (isUnchanged) keys += leaf.countLive(records, from, to)
-        else {
-          for (const record of leaf.records.subarray(from, to)) {
-            if (records.main(record) > revision) keys += keysPerChangedKey
-            else if (records.createRevision(record) > 0) keys++
-          }
-        }
-        return true
-      })
+    const all = { revision, limit: 0 }
+    if (isPoint || (chooses && request.sortTarget === SortTarget.VALUE)) {
+      meter.charge(0, own.keys, own.bytes)
+      return yield* meter.chargeValues(span, all)
     }
-    return keys
+    if (request.countOnly) return
+    const reverse = request.sortOrder === SortOrder.DESCEND
+    const page = { revision, limit: Math.max(request.limit, 0), reverse }
+    const { values } = meter.total
+    // The index has no details of previous versions, so their rows are read instead.
+    if (isPast && (chooses || request.keysOnly))
+      yield* meter.chargeValues(span, chooses ? all : page, !mayChange)
+    const read = meter.total.values - values
+    const returned = yield* this.#returned(request, page, census.present, isPast ? 0 : own.keys)
+    meter.charge(0, Math.max(returned - read, 0))
   }
 
-  *#chargeValues(span: KeySpan, take: Take): Steps<void> {
-    yield* this.#pace()
-    yield* walkKeys(this.#reader, span, take, (record, version) => {
-      this.#work++
-      this.#charge(0, 1, versionBytes(this.#reader.index, record, version))
+  /** The keys that have changed since `revision`, and the deleted ones beside them. */
+  *#chargeChanges(span: KeySpan, revision: number, { changed }: Census): Steps<void> {
+    if (changed === 0) return
+    const meter = this.#meter
+    const { compactedRevision } = this.#readable
+    meter.charge(changed)
+    const most = changed * deletionsPerChangedKey
+    meter.charge(yield* meter.deletions(span, compactedRevision, revision, most))
+  }
+
+  /** Returns an upper bound of the keys that a range returns, and adds up their size. */
+  *#returned(request: RangeRequest, page: Take, present: number, ownKeys: number): Steps<number> {
+    const reader = this.#reader
+    const most = Math.min(page.limit || Number.POSITIVE_INFINITY, present + ownKeys)
+    const filters = isFiltered(request) && page.limit === 0
+    if (request.keysOnly && !filters) return most
+    let passing = ownKeys
+    yield* this.#meter.walk(spanOrKey(request), page, (record, version) => {
+      if (filters && version === 0 && !passesFilters(request, factsOf(reader, record, 0))) return
+      passing++
+      if (!request.keysOnly) this.#returnedBytes += versionBytes(reader.index, record, version)
     })
+    return Math.min(passing, most)
   }
-
-  /** Call before each index lookup. */
-  *#pace(): Steps<void> {
-    const { keysPerTurn } = this.#reader
-    if (this.#work >= keysPerTurn * slotsPerKey) {
-      this.#work = 0
-      yield* otherWork(this.#reader)
-    }
-    this.#work += keysPerTurn / 4
-  }
-
-  #charge(keys: number, values: number, bytes: number): void {
-    this.#keys += keys
-    this.#values += values
-    this.#bytes += bytes
-    if (this.#keys > maxKeys) throw scanTooLarge(`scan more than ${maxKeys} keys`)
-    if (this.#values > maxValues) throw scanTooLarge(`read more than ${maxValues} values`)
-    if (this.#bytes > maxMebibytes * 1024 * 1024)
-      throw scanTooLarge(`scan more than ${maxMebibytes} MiB of values`)
-  }
-}
-
-function spanOrKey({ key, rangeEnd }: Pick<Compare, 'key' | 'rangeEnd'>): KeySpan {
-  return rangeEnd.length === 0 ? { start: key, end: keyAfter(key) } : spanOf(key, rangeEnd)
 }

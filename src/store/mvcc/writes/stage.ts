@@ -56,6 +56,11 @@ export class Stage {
     this.#engine.commit(changes, position)
   }
 
+  /** Resolves once the engine has written what it was handed, or has failed, which it reports itself. */
+  drained(): Promise<void> {
+    return this.#engine.flush().catch(() => {})
+  }
+
   /** Commits all rows atomically at log index `position`. */
   commit(position: number): void {
     this.#engine.commit(this.take(), position)

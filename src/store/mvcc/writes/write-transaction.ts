@@ -66,6 +66,8 @@ export class WriteTransaction implements KeyReader {
    * rejected.
    */
   share: ByteShare | undefined
+  /** The stored values that it has written again. */
+  copiedBytes = 0
   readonly #isAwaited: boolean
   /** Most writes return no keys, and need none. */
   #responseLimit: ByteLimit | undefined
@@ -141,6 +143,10 @@ export class WriteTransaction implements KeyReader {
     return this.#responseLimit?.isExceeded === true
   }
 
+  get responseBytes(): number {
+    return this.#responseLimit?.sizeBytes ?? 0
+  }
+
   get #response(): ByteLimit {
     this.#responseLimit ??= new ByteLimit(maxResponseBytes, this.#parts.responseRoom)
     return this.#responseLimit
@@ -166,10 +172,10 @@ export class WriteTransaction implements KeyReader {
     const { index } = this.#parts
     const { key, prevKv, ignoreValue, ignoreLease } = request
     const previous = prevKv ? this.#keyForResponse(key) : undefined
-    const before =
-      ignoreValue || ignoreLease ? (previous ?? readKey(this, key, this.revision)) : undefined
-    const value = ignoreValue && before !== undefined ? before.value : request.value
-    const lease = ignoreLease && before !== undefined ? before.lease : request.lease
+    const kept = ignoreValue ? (previous ?? readKey(this, key, this.revision)) : undefined
+    const value = kept?.value ?? request.value
+    if (kept !== undefined) this.copiedBytes += value.length
+    const lease = ignoreLease ? index.records.lease(index.find(key)) : request.lease
     const main = this.#base + 1
     const put = { main, sub: this.#changes.length, lease, valueBytes: value.length }
     const record = index.put(key, put)
@@ -248,11 +254,13 @@ export class WriteTransaction implements KeyReader {
     for (const { key, value } of writes) {
       if (keys >= this.keysPerTurn || bytes >= bytesPerTurn) {
         yield* this.#otherWork()
+        if (bytes >= bytesPerTurn) yield this.#parts.stage.drained()
         keys = 0
         bytes = 0
       }
       keys++
       bytes += key.length + (value?.length ?? 0)
+      this.copiedBytes += value?.length ?? 0
       if (value === undefined) this.#deleteKey(key)
       else this.put(PutRequest.create({ key, value }))
     }

@@ -1,6 +1,8 @@
 import { once } from 'node:events'
 import { connect as connectTls } from 'node:tls'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import type { CancelSignal } from '../../../../src/base/async/cancel-signal.js'
+import { Proposer } from '../../../../src/store/proposer.js'
 import { selfSigned, writeIdentity } from '../../../support/certificates.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { waitFor } from '../../../support/wait-for.js'
@@ -43,7 +45,7 @@ test('responds after a half-close over TLS', async () => {
   )
   const socket = connectTls({ host: '127.0.0.1', port: secure.port, rejectUnauthorized: false })
   await once(socket, 'secureConnect')
-  expect(await readAll(socket.end(put))).toMatch(/^HTTP\/1\.1 200 /)
+  expect(await readAll(socket.end(put))).toMatch(/^HTTP\/1\.1 200 /m)
 })
 
 test.each(['GET /health HT', put.slice(0, -3)])('closes a truncated request: %#', async (sent) => {
@@ -73,4 +75,29 @@ test('a client that disconnects stops waiting for a lock', async () => {
   await waitFor('the second client waits', hasCandidates(2))
   socket.destroy()
   await waitFor('only the holder is left', hasCandidates(1))
+})
+
+test('a waiting write is dropped if its client has gone, but not after a half-close', async () => {
+  const signals: (CancelSignal | undefined)[] = []
+  const turn = Promise.withResolvers<void>()
+  const { propose } = Proposer.prototype
+  using _held = vi.spyOn(Proposer.prototype, 'propose').mockImplementation(function (
+    this: Proposer,
+    command,
+    options,
+  ) {
+    if (command.put === undefined) return propose.call(this, command, options)
+    signals.push(options.signal)
+    return turn.promise.then(() => propose.call(this, command, options))
+  })
+  const staying = await member.open()
+  const received = readAll(staying.end(put))
+  await waitFor('the first write waits', () => signals.length === 1)
+  const leaving = await member.open()
+  leaving.write(put)
+  await waitFor('the second write waits', () => signals.length === 2)
+  leaving.destroy()
+  await waitFor('it is canceled', () => signals[1]?.aborted === true)
+  turn.resolve()
+  expect(await received).toMatch(/^(HTTP\/1\.1 100 Continue\r\n\r\n)+HTTP\/1\.1 200 /)
 })

@@ -53,7 +53,7 @@ async function codeOf(state: KeyValueState, command: Command): Promise<unknown> 
   return outcome?.response instanceof Error ? outcome.response.code : 'applied'
 }
 
-describe('the scan limit', () => {
+describe('the scan limit of 0.11.0', () => {
   const value = { target: CompareTarget.VALUE }
   test.each<[string, number, (count: number) => RequestOp]>([
     ['range compares', 2500, (count) => compares(count, small)],
@@ -130,6 +130,76 @@ describe('the scan limit', () => {
     expect(await codeOf(state, Command.create({ ...command, header }))).toBe('scan-too-large')
     expect(await codeOf(state, command)).toBe('applied')
     expect(state.revision).toBe(3)
+  })
+})
+
+describe('the scan limit', () => {
+  const current = CommandHeader.create({ limitsCost: true, requiredVersion: '0.12.0' })
+  const checked = (txn: Partial<TxnRequest>) =>
+    Command.create({ header: current, txn: TxnRequest.create(txn) })
+  const withPut = (...scans: RequestOp[]) =>
+    checked({ success: [putOp('a', ''), untaken(...scans)] })
+  const value = { target: CompareTarget.VALUE }
+  const past = { ...small, revision: 2 }
+
+  test.each<[string, number, (count: number) => RequestOp]>([
+    ['range compares', 2500, (count) => compares(count, small)],
+    ['range compares of values', 250, (count) => compares(count, { ...small, ...value })],
+    ['sorted reads', 2500, (count) => reads(count, { ...small, ...newest })],
+    ['reads sorted by value', 250, (count) => reads(count, { ...small, ...byValue })],
+    ['whole ranges', 250, (count) => reads(count, small)],
+    ['whole past ranges', 250, (count) => reads(count, past)],
+    ['filters that pass every key', 250, (count) => reads(count, { ...small, minModRevision: 1 })],
+    ['reads that drop a large value', 512, (count) => reads(count, { ...large, keysOnly: true })],
+  ])('permits %s up to %i times', async (_what, count, scans) => {
+    const { state } = await filled()
+    expect(await codeOf(state, withPut(scans(count + 1)))).toBe('scan-too-large')
+    expect(await codeOf(state, withPut(scans(count)))).toBe('applied')
+  })
+
+  test.each<[string, Partial<TxnRequest>]>([
+    ['past reads of few keys', { success: [reads(20, { ...past, key: bytes('s/999') })] }],
+    ['past counts', { success: [untaken(reads(200, { ...past, countOnly: true }))] }],
+    ['sorted past reads', { success: [untaken(reads(251, { ...past, ...newest }))] }],
+    [
+      'filters that pass no key',
+      { success: [untaken(reads(251, { ...small, minModRevision: 9 }))] },
+    ],
+    [
+      'branches that each fit',
+      { success: [untaken(reads(200, small))], failure: [reads(200, small)] },
+    ],
+  ])('permits %s, which 0.11.0 rejects', async (_what, txn) => {
+    const { state } = await filled()
+    await applyAll(
+      state,
+      unlimited(...puts('s/job/', 2000)),
+      operation.deleteRange('s/job/', 's/job0'),
+    )
+    expect(await codeOf(state, Command.create({ ...checked(txn), header }))).toBe('scan-too-large')
+    expect(await codeOf(state, checked(txn))).toBe('applied')
+  })
+
+  test('counts the previous versions that a past read needs, also those that it makes itself', async () => {
+    const { state } = await filled()
+    const scans = untaken(reads(251, { ...past, ...newest }))
+    const deleting = checked({ success: [deleteOp('s/', 's0'), scans] })
+    expect(await codeOf(state, deleting)).toBe('scan-too-large')
+    await applyAll(state, operation.deleteRange('s/', 's0'))
+    expect(await codeOf(state, withPut(scans))).toBe('scan-too-large')
+  })
+
+  test.each([false, true])('counts only readable deletions (swept: %s)', async (sweeps) => {
+    const { state } = await filled()
+    // Before revision 5, 1,111 deletions are compacted and 111 are not. Then 778 keys change.
+    await applyAll(state, operation.deleteRange('s/1', 's/2'), operation.put('a', '', 0n))
+    await applyAll(state, operation.deleteRange('s/2', 's/3'), operation.deleteRange('s/', 's0'))
+    await applyAll(state, operation.compact(4))
+    while (sweeps && state.canSweep) state.sweep(1000)
+    const counts = (count: number) =>
+      withPut(reads(count, { ...small, countOnly: true, revision: 5 }))
+    expect(await codeOf(state, counts(5624))).toBe('applied')
+    expect(await codeOf(state, counts(5625))).toBe('scan-too-large')
   })
 })
 
