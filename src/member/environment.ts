@@ -9,7 +9,7 @@ import type { Clock } from '../base/time/clock.js'
 import type { NodeStorage } from '../consensus/driver/index.js'
 import type { ClusterDescriber, PeerNetwork, PeerNetworkOptions } from '../consensus/peers/index.js'
 import type { ExpiringClients } from '../domain/problems/client-certificates.js'
-import type { SchemaChecker } from '../domain/rules/schema-checker.js'
+import type { SchemaChecker, SchemaMemory } from '../domain/rules/schema-checker.js'
 import type { NameResolver } from '../net/dns/index.js'
 import type { CallStarter } from '../net/rpc/host.js'
 import type { ListenerSource, Suspendable } from '../net/rpc/listeners.js'
@@ -42,7 +42,7 @@ export interface MemberEnvironment {
   /** Reads the memory available to the process, cgroup limits included. Default: unlimited. */
   readonly memoryBytes?: (() => number) | undefined
   /** Returns a checker for one store, which closes it. It must load nothing before its first check. */
-  readonly openSchemaChecker?: (() => SchemaChecker) | undefined
+  readonly openSchemaChecker?: ((memory: SchemaMemory) => SchemaChecker) | undefined
   readonly tuning?: MemberTuning | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined

@@ -2,19 +2,18 @@ import type { ValidateFunction } from 'ajv'
 import { parseJson } from '../base/encoding/parse-json.js'
 import { messageOf } from '../base/errors/errors.js'
 import type { SchemaBundle } from '../domain/rules/schema-checker.js'
-import { compileSchema } from './compile.js'
+import { compileSchema, type SchemaSource } from './compile.js'
 
 /** Not `file:`, so that no reference can name a real file. Below the top, so that `..` leaves it. */
 const folder = new URL('bundle:/schema/')
 
 /**
  * Compiles from memory: a `$ref` reaches only the files of the bundle.
- * @param name Stands for the schema in messages. Default: the name of its root file.
- * @throws an error that starts with that name
+ * @throws an error that starts with `name`, which defaults to the name of the root file
  */
 export async function compileBundle(
   { files }: SchemaBundle,
-  name: string = files[0]?.name ?? '',
+  { name = files[0]?.name ?? '', reserve }: Partial<Pick<SchemaSource, 'name' | 'reserve'>> = {},
 ): Promise<ValidateFunction> {
   const rootPath = (files[0]?.name ?? '').split('/').map(encodeURIComponent).join('/')
   const read = async ({ pathname }: URL): Promise<unknown> => {
@@ -28,7 +27,8 @@ export async function compileBundle(
     return document
   }
   try {
-    return await compileSchema({ name, root: new URL(`./${rootPath}`, folder), read, warn() {} })
+    const root = new URL(`./${rootPath}`, folder)
+    return await compileSchema({ name, root, read, reserve, warn() {} })
   } catch (error) {
     throw new Error(messageOf(error).replaceAll(folder.href, ''), { cause: error })
   }

@@ -1,65 +1,97 @@
 import { Worker } from 'node:worker_threads'
 import { type CancelSignal, CancelSource } from '../base/async/cancel-signal.js'
 import type { ErrorCode } from '../base/errors/error-catalogue.js'
-import { MetastoreError } from '../base/errors/errors.js'
 import { type Clock, pause } from '../base/time/clock.js'
 import { schemaCheckMs } from '../domain/rules/rule-limits.js'
 import type { SchemaCheck, SchemaRecheck, SchemaVerdict } from '../domain/rules/schema-checker.js'
-import { checkFailure } from './check-failure.js'
+import type { ThreadMemory } from './thread-memory.js'
 
 export type WorkerRequest = SchemaCheck | SchemaRecheck
 
-/** For each request that it is sent, a worker sends `started` and then the outcome. */
-export type WorkerMessage =
-  | { readonly kind: 'started'; readonly cpu: NodeJS.CpuUsage }
+/** Either the request cannot fit, or the heap has filled up, perhaps with the rest of earlier ones. */
+export type Shortage = 'too-large' | 'heap-full'
+
+type WorkerOutcome =
   | { readonly kind: 'verdict'; readonly verdict: SchemaVerdict | undefined }
   | { readonly kind: 'error'; readonly code: ErrorCode; readonly message: string }
+  | { readonly kind: Shortage }
+
+/** For each request, a worker sends `started` with its CPU time, then the outcome with the increase. */
+export type WorkerMessage = ({ readonly kind: 'started' } | WorkerOutcome) & {
+  readonly cpu: NodeJS.CpuUsage
+}
+
+type Outcome =
+  | WorkerOutcome
+  | { readonly kind: 'too-slow' | 'displaced' }
+  | { readonly kind: 'failed'; readonly problem: string }
+
+export type CheckOutcome = Outcome & { readonly cpuMs: number }
 
 /** `schemaCheckMs` is CPU time, so that a busy machine does not reject valid writes. This is not. */
 const maxElapsedMs = 3 * schemaCheckMs
-const minPollMs = 50
-const heapMebibytes = 256
-const resourceLimits = {
-  maxOldGenerationSizeMb: heapMebibytes,
-  maxYoungGenerationSizeMb: 24,
-  codeRangeSizeMb: 64,
-}
+const pollMs = 20
 
 /** One worker thread, which runs one check at a time. It keeps the process alive only then. */
 export class CheckThread {
   readonly #worker: Worker
   readonly #clock: Clock
+  readonly #limitBytes: number
   #onMessage: (message: WorkerMessage) => void = () => {}
-  #onFailure: (problem: string) => void = () => {}
+  #onFailure: (outcome: Outcome) => void = () => {}
+  #cpuMs = 0
+  #isUsed = false
   #isStopped = false
 
-  constructor(script: string, clock: Clock) {
+  constructor(script: string, clock: Clock, memory: ThreadMemory) {
+    const { heapMebibytes, youngMebibytes } = memory
+    const resourceLimits = {
+      maxOldGenerationSizeMb: heapMebibytes,
+      maxYoungGenerationSizeMb: youngMebibytes,
+      codeRangeSizeMb: 64,
+    }
     this.#clock = clock
-    this.#worker = new Worker(script, { execArgv: [], resourceLimits })
+    this.#limitBytes = (heapMebibytes + youngMebibytes) * 1024 * 1024
+    this.#worker = new Worker(script, { execArgv: [], resourceLimits, workerData: memory })
     this.#worker.on('message', (message) => this.#onMessage(message))
     this.#worker.on('error', ({ code, name }: NodeJS.ErrnoException) =>
       this.#fail(
         code === 'ERR_WORKER_OUT_OF_MEMORY'
-          ? `the check needed more than ${heapMebibytes} MiB of memory; simplify the schema`
-          : `the validator's thread failed (${code ?? name})`,
+          ? { kind: 'heap-full' }
+          : { kind: 'failed', problem: `the validator's thread failed (${code ?? name})` },
       ),
     )
-    this.#worker.on('exit', () => this.#fail("the validator's thread exited"))
+    this.#worker.on('exit', () =>
+      this.#fail({ kind: 'failed', problem: "the validator's thread exited" }),
+    )
   }
 
   get isStopped(): boolean {
     return this.#isStopped
   }
 
-  /** Stops the thread if the check exceeds its time, which does not include loading the script. */
-  async check(request: WorkerRequest): Promise<SchemaVerdict | undefined> {
-    const { promise, resolve, reject } = Promise.withResolvers<SchemaVerdict | undefined>()
+  /** Whether its heap may hold something of an earlier check. */
+  get isUsed(): boolean {
+    return this.#isUsed
+  }
+
+  /**
+   * Stops the thread if the check exceeds its heap, or its time, which does not include loading the
+   * script, or once `mustYield` returns true for its CPU time.
+   */
+  async check(
+    request: WorkerRequest,
+    mustYield: (cpuMs: number) => boolean,
+  ): Promise<CheckOutcome> {
+    const { promise, resolve } = Promise.withResolvers<CheckOutcome>()
     const settled = new CancelSource()
-    this.#onFailure = (problem) => reject(checkFailure(request, problem))
+    this.#cpuMs = 0
+    this.#isUsed = true
+    this.#onFailure = (outcome) => resolve({ ...outcome, cpuMs: this.#cpuMs })
     this.#onMessage = (message) => {
-      if (message.kind === 'verdict') resolve(message.verdict)
-      else if (message.kind === 'error') reject(new MetastoreError(message.code, message.message))
-      else void this.#limitTime(message.cpu, settled)
+      if (message.kind === 'started') return void this.#watch(message.cpu, mustYield, settled)
+      resolve({ ...message, cpuMs: millisecondsOf(message.cpu) })
+      if (message.kind === 'heap-full') void this.stop()
     }
     try {
       this.#worker.ref()
@@ -73,27 +105,44 @@ export class CheckThread {
     }
   }
 
-  /** Idempotent. */
+  /** Resolves once its memory is free. Idempotent. */
   async stop(): Promise<void> {
     this.#isStopped = true
     await this.#worker.terminate()
   }
 
-  async #limitTime(start: NodeJS.CpuUsage, settled: CancelSignal): Promise<void> {
+  /** Also watches the heap, because flags such as `--max-old-space-size` override `resourceLimits`. */
+  async #watch(
+    start: NodeJS.CpuUsage,
+    mustYield: (cpuMs: number) => boolean,
+    settled: CancelSignal,
+  ): Promise<void> {
     const deadlineMs = this.#clock.nowMs() + maxElapsedMs
-    for (let leftMs = schemaCheckMs; leftMs > 0;) {
-      await pause(this.#clock, Math.max(leftMs, minPollMs), settled)
+    for (;;) {
+      await pause(this.#clock, pollMs, settled)
       if (settled.aborted) return
-      // It fails only if the thread has exited, which rejects the check.
-      const { user, system } = await this.#worker.cpuUsage(start).catch(() => start)
+      // These fail if the thread has exited, which ends the check, and in runtimes that lack them.
+      const [cpu, heap] = await Promise.all([
+        Promise.try(() => this.#worker.cpuUsage(start)).catch(() => undefined),
+        Promise.try(() => this.#worker.getHeapStatistics()).catch(() => undefined),
+      ])
       if (settled.aborted) return
-      leftMs = Math.min(schemaCheckMs - (user + system) / 1000, deadlineMs - this.#clock.nowMs())
+      this.#cpuMs = cpu === undefined ? this.#cpuMs + pollMs : millisecondsOf(cpu)
+      if ((heap?.used_heap_size ?? 0) > this.#limitBytes) return this.#fail({ kind: 'heap-full' })
+      if (this.#cpuMs >= schemaCheckMs || this.#clock.nowMs() >= deadlineMs) {
+        this.#cpuMs = schemaCheckMs
+        return this.#fail({ kind: 'too-slow' })
+      }
+      if (mustYield(this.#cpuMs)) return this.#fail({ kind: 'displaced' })
     }
-    this.#fail(`the check took more than ${schemaCheckMs / 1000} s; simplify the schema's patterns`)
   }
 
-  #fail(problem: string): void {
-    this.#onFailure(problem)
+  #fail(outcome: Outcome): void {
+    this.#onFailure(outcome)
     void this.stop()
   }
+}
+
+function millisecondsOf({ user, system }: NodeJS.CpuUsage): number {
+  return (user + system) / 1000
 }

@@ -9,9 +9,12 @@ import formats from 'ajv-formats'
 import { excerpt, quote } from '../base/encoding/quoting.js'
 import { messageOf } from '../base/errors/errors.js'
 import { isError } from '../base/runtime/realm.js'
+import { ErrorList, useErrorList } from './error-list.js'
 import { multipleOf } from './multiple-of.js'
 
 const maxFiles = 1000
+/** Generated code is copied a few times, each in one allocation, and then compiled. */
+const heapBytesPerCodeChar = 4
 
 const cycleProblem =
   'a $ref leads back to itself without descending into a property or an item; remove the cycle'
@@ -34,6 +37,8 @@ export interface SchemaSource {
   /** Returns the parsed document at a location that has the protocol of `root`, and no host. */
   read(location: URL): Promise<unknown>
   warn(message: string): void
+  /** Announces a large allocation, and throws to prevent it. */
+  readonly reserve?: ((bytes: number) => void) | undefined
 }
 
 /** @throws an error that names the source, as does the returned function */
@@ -46,8 +51,15 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     strict: false,
     allErrors: true,
     ownProperties: true,
-    // Optimizing the generated code takes longer than it saves.
-    code: { optimize: false, regExp: Object.assign(lenientRegExp, { code: 'RegExp' }) },
+    code: {
+      // Optimizing the generated code takes longer than it saves.
+      optimize: false,
+      regExp: Object.assign(lenientRegExp, { code: 'RegExp' }),
+      process(code) {
+        source.reserve?.(code.length * heapBytesPerCodeChar)
+        return useErrorList(code)
+      },
+    },
     loadSchema: (uri) => files.referenced(uri),
     logger: { log() {}, error() {}, warn: (text) => warnings.add(String(text)) },
   }
@@ -99,9 +111,10 @@ function validatorFor(declared: unknown, schema: AnySchemaObject, options: Optio
   const candidates = Object.entries(validators).filter(([name]) => draft === '' || name === draft)
   let problem: string | undefined
   for (const [, Validator] of candidates) {
-    const ajv = new Validator(options)
+    const ajv = Object.assign(new Validator(options), { ErrorList })
     if (ajv.validateSchema(schema)) return ajv
-    problem ??= `invalid JSON Schema: ${ajv.errorsText(ajv.errors?.slice(0, 1), { dataVar: '#' })}`
+    const first = ErrorList.from(ajv.errors ?? []).violations.slice(0, 1)
+    problem ??= `invalid JSON Schema: ${ajv.errorsText(first, { dataVar: '#' })}`
   }
   throw new Error(
     problem ?? `unsupported $schema ${quote(String(declared))}; use a draft from 4 to 2020-12`,

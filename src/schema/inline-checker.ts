@@ -1,5 +1,5 @@
 import type { ValidateFunction } from 'ajv'
-import type { CancelSignal } from '../base/async/cancel-signal.js'
+import type { Claimant } from '../base/budgets/fair-budget.js'
 import { abridge, escapeControls } from '../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../base/errors/errors.js'
 import type {
@@ -10,7 +10,7 @@ import type {
 } from '../domain/rules/schema-checker.js'
 import { compileBundle } from './bundle.js'
 import { checkFailure } from './check-failure.js'
-import { KeptSettings } from './kept-settings.js'
+import { type HeapRoom, KeptSettings, unlimitedRoom } from './kept-settings.js'
 import { findViolations } from './schema-check.js'
 import type { SettingsTree } from './settings-tree.js'
 
@@ -19,14 +19,16 @@ const maxCompiled = 32
 type Request = SchemaCheck | SchemaRecheck
 
 /** Checks on the calling thread, with no time limit, timer or I/O. For workers and simulations. */
-export function inlineChecker(): SchemaChecker {
+export function inlineChecker(room: HeapRoom = unlimitedRoom): SchemaChecker {
   /** By digest, least recently used first. */
   const compiled = new Map<string, ValidateFunction>()
-  const kept = new KeptSettings()
+  const kept = new KeptSettings(room)
   let isClosed = false
 
   async function validatorOf({ schema, schemaDigest }: Request): Promise<ValidateFunction> {
-    const validate = compiled.get(schemaDigest) ?? (await compileBundle(schema).catch(rejectRule))
+    const validate =
+      compiled.get(schemaDigest) ??
+      (await compileBundle(schema, { reserve: room.reserve }).catch(rejectRule))
     compiled.delete(schemaDigest)
     compiled.set(schemaDigest, validate)
     const [oldest = ''] = compiled.keys()
@@ -36,7 +38,7 @@ export function inlineChecker(): SchemaChecker {
 
   async function run<Verdict>(
     request: Request,
-    signal: CancelSignal | undefined,
+    { signal }: Claimant,
     judge: (validate: ValidateFunction) => Verdict,
   ): Promise<Verdict> {
     const validate = await validatorOf(request)
@@ -50,10 +52,10 @@ export function inlineChecker(): SchemaChecker {
   }
 
   return {
-    check: (request, signal) =>
-      run(request, signal, (validate) => verdictOf(validate, kept.read(request))),
-    recheck: (request, signal) =>
-      run(request, signal, (validate) => {
+    check: (request, claimant = {}) =>
+      run(request, claimant, (validate) => verdictOf(validate, kept.read(request))),
+    recheck: (request, claimant = {}) =>
+      run(request, claimant, (validate) => {
         const tree = kept.edit(request)
         return tree && verdictOf(validate, tree)
       }),

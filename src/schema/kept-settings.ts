@@ -2,70 +2,116 @@
 
 import type { ByteString } from '../base/encoding/bytes.js'
 import { ruleLimits } from '../domain/rules/rule-limits.js'
-import type { SchemaCheck, SchemaRecheck } from '../domain/rules/schema-checker.js'
+import type { SchemaCheck, SchemaRecheck, StoredSetting } from '../domain/rules/schema-checker.js'
+import { HeapEstimator } from './heap-estimate.js'
 import { overwrite, readTree, type SettingsTree } from './settings-tree.js'
 
-/** Parsed JSON can take twenty times its size, and a check must still fit into its worker's heap. */
-const maxKeptBytes = 6 * 1024 * 1024
-const overheadBytes = 64
+const maxKeptBytes = 64 * 1024 * 1024
+
+/** The heap that checks may use. */
+export interface HeapRoom {
+  readonly capacityBytes: number
+  /** Announces an allocation. Throws if it does not fit. */
+  readonly reserve: (bytes: number) => void
+}
+
+export const unlimitedRoom: HeapRoom = { capacityBytes: Number.POSITIVE_INFINITY, reserve() {} }
+
+interface SizedSetting extends StoredSetting {
+  readonly heapBytes: number
+}
 
 interface Kept {
   readonly id: number
-  readonly values: Map<ByteString, ByteString>
+  readonly settings: Map<ByteString, SizedSetting>
   readonly tree: SettingsTree
-  readonly bytes: number
+  readonly heapBytes: number
+  /** Of the keys and values. */
+  readonly storedBytes: number
 }
 
 export class KeptSettings {
   /** By prefix, least recently used first. */
   readonly #kept = new Map<ByteString, Kept>()
+  readonly #room: HeapRoom
 
-  read({ prefix, settings, id }: SchemaCheck): SettingsTree {
+  constructor(room: HeapRoom = unlimitedRoom) {
+    this.#room = room
+  }
+
+  /** @throws the error of {@link HeapRoom.reserve} */
+  read(check: SchemaCheck): SettingsTree {
+    const { prefix, id } = check
     this.#kept.delete(prefix)
-    const bytes = settings.reduce((sum, { key, value }) => sum + sizeOf(key, value), 0)
-    const fits = this.#makeRoom(bytes)
-    const tree = readTree(prefix, settings)
+    const estimator = new HeapEstimator(prefix)
+    const sized = check.settings.map((setting) => withSize(setting, estimator))
+    const heapBytes = sized.reduce((sum, each) => sum + each.heapBytes, 0)
+    this.#room.reserve(heapBytes)
+    const fits = this.#makeRoom(heapBytes)
+    const tree = readTree(prefix, sized)
     if (id === undefined || !fits) return tree
-    const values = new Map(settings.map(({ key, value }) => [key, value]))
-    this.#kept.set(prefix, { id, values, tree, bytes })
+    const settings = new Map(sized.map((setting) => [setting.key, setting]))
+    const storedBytes = sized.reduce((sum, each) => sum + storedBytesOf(each), 0)
+    this.#kept.set(prefix, { id, settings, tree, heapBytes, storedBytes })
     return tree
   }
 
-  /** Returns undefined if the base is not kept, or if the result is too large to keep. */
+  /**
+   * Returns undefined if the base is not kept, or if the result is too large to keep.
+   * @throws the error of {@link HeapRoom.reserve}
+   */
   edit({ prefix, baseId, id, edits }: SchemaRecheck): SettingsTree | undefined {
     const base = this.#kept.get(prefix)
     this.#kept.delete(prefix)
     if (base?.id !== baseId) return undefined
-    const { values } = base
-    const changes = [...edits].filter(([key, value]) => values.get(key) !== value)
-    let { bytes } = base
-    for (const [key, value] of changes) {
-      bytes += sizeOf(key, value) - sizeOf(key, values.get(key))
-      if (value === undefined) values.delete(key)
-      else values.set(key, value)
+    const { settings } = base
+    let { heapBytes, storedBytes } = base
+    const estimator = new HeapEstimator(prefix)
+    const written: SizedSetting[] = []
+    let keepsKeys = true
+    for (const [key, value] of edits) {
+      const before = settings.get(key)
+      if (before?.value === value) continue
+      const after = value === undefined ? undefined : withSize({ key, value }, estimator)
+      heapBytes += (after?.heapBytes ?? 0) - (before?.heapBytes ?? 0)
+      storedBytes += storedBytesOf(after) - storedBytesOf(before)
+      keepsKeys &&= before !== undefined && after !== undefined
+      if (after === undefined) settings.delete(key)
+      else written.push(after)
     }
-    if (values.size > ruleLimits.settings || !this.#makeRoom(bytes)) return undefined
-    const isPatched = changes.every(
-      ([key, value]) => value !== undefined && overwrite(base.tree, { key, value }),
-    )
-    const settings = isPatched ? undefined : Array.from(values, ([key, value]) => ({ key, value }))
-    const tree = settings === undefined ? base.tree : readTree(prefix, settings)
-    this.#kept.set(prefix, { id, values, tree, bytes })
+    for (const setting of written) settings.set(setting.key, setting)
+    if (settings.size > ruleLimits.settings || storedBytes > ruleLimits.settingsBytes)
+      return undefined
+    // The old values are still in the heap while the new ones are parsed.
+    const addedBytes = keepsKeys
+      ? written.reduce((sum, each) => sum + each.heapBytes, 0)
+      : heapBytes
+    if (base.heapBytes + addedBytes > this.#room.capacityBytes) return undefined
+    if (!this.#makeRoom(heapBytes)) return undefined
+    this.#room.reserve(addedBytes)
+    const isPatched = keepsKeys && written.every((setting) => overwrite(base.tree, setting))
+    const tree = isPatched ? base.tree : readTree(prefix, [...settings.values()])
+    this.#kept.set(prefix, { id, settings, tree, heapBytes, storedBytes })
     return tree
   }
 
   /** Returns false if `bytes` do not fit even alone. */
   #makeRoom(bytes: number): boolean {
-    let total = this.#kept.values().reduce((sum, kept) => sum + kept.bytes, bytes)
+    const capacity = Math.min(this.#room.capacityBytes, maxKeptBytes)
+    let total = this.#kept.values().reduce((sum, kept) => sum + kept.heapBytes, bytes)
     for (const [prefix, kept] of this.#kept) {
-      if (total <= maxKeptBytes) break
+      if (total <= capacity) break
       this.#kept.delete(prefix)
-      total -= kept.bytes
+      total -= kept.heapBytes
     }
-    return total <= maxKeptBytes
+    return total <= capacity
   }
 }
 
-function sizeOf(key: ByteString, value: ByteString | undefined): number {
-  return value === undefined ? 0 : key.length + value.length + overheadBytes
+function withSize(setting: StoredSetting, estimator: HeapEstimator): SizedSetting {
+  return { key: setting.key, value: setting.value, heapBytes: estimator.heapBytesOf(setting) }
+}
+
+function storedBytesOf(setting: StoredSetting | undefined): number {
+  return setting === undefined ? 0 : setting.key.length + setting.value.length
 }

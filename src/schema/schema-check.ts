@@ -5,6 +5,7 @@ import type { ErrorObject, ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../base/encoding/quoting.js'
 import type { SchemaVerdict, Violation } from '../domain/rules/schema-checker.js'
 import { type ByteString, fromText } from '../transfer/index.js'
+import { ErrorList } from './error-list.js'
 import { type CheckedEntry, readTree, type SettingsTree, textOf } from './settings-tree.js'
 
 const maxListed = 20
@@ -33,13 +34,12 @@ export function findViolations(validate: ValidateFunction, tree: SettingsTree): 
   if ('violation' in tree) return { violations: [tree.violation], count: 1 }
   const { prefix, leaves, object } = tree
   if (validate(object)) return { violations: [], count: 0 }
-  // These only say that the errors before them occurred.
-  const errors = (validate.errors ?? []).filter(
-    ({ keyword }) => keyword !== 'if' && keyword !== 'propertyNames',
-  )
-  const listed = errors.slice(0, maxListed).map((error) => describe(error, textOf(prefix), leaves))
+  const errors = ErrorList.from(validate.errors ?? [])
+  const listed = errors.violations
+    .slice(0, maxListed)
+    .map((error) => describe(error, textOf(prefix), leaves))
   const violations = [...new Map(listed.map((each) => [each.message, each])).values()]
-  return { violations, count: violations.length + errors.length - listed.length }
+  return { violations, count: violations.length + errors.violationCount - listed.length }
 }
 
 function describe(

@@ -60,7 +60,7 @@ export async function bundleSchemaFile(
     if (files.some(({ name }) => name.startsWith('../'))) continue
     checkLimits({ files }, path)
     try {
-      await compileBundle({ files }, path)
+      await compileBundle({ files }, { name: path })
       return { files }
     } catch (error) {
       firstError ??= error

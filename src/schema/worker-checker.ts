@@ -1,112 +1,206 @@
-import { abortable, type CancelSignal } from '../base/async/cancel-signal.js'
+import { abortable } from '../base/async/cancel-signal.js'
+import type { Claimant } from '../base/budgets/fair-budget.js'
+import { programClient } from '../base/budgets/fair-queue.js'
 import { packagePath } from '../base/disk/package-files.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { type Clock, systemClock, type Timer } from '../base/time/clock.js'
+import { schemaCheckMs } from '../domain/rules/rule-limits.js'
 import type {
   SchemaCheck,
   SchemaChecker,
+  SchemaMemory,
   SchemaRecheck,
   SchemaVerdict,
 } from '../domain/rules/schema-checker.js'
-import { CheckThread, type WorkerRequest } from './check-thread.js'
+import { checkFailure } from './check-failure.js'
+import { CheckQueue, type QueuedCheck, slowCheckMs, type ThreadRole } from './check-queue.js'
+import { type CheckOutcome, CheckThread, type WorkerRequest } from './check-thread.js'
+import { leastHeapBytesOf } from './heap-estimate.js'
+import { divideMemory, type ThreadMemory } from './thread-memory.js'
 
-const maxThreads = 2
 const idleMs = 60_000
 
-interface Job extends PromiseWithResolvers<SchemaVerdict | undefined> {
+interface Job extends QueuedCheck, PromiseWithResolvers<SchemaVerdict | undefined> {
   readonly request: WorkerRequest
+  readonly signal: Claimant['signal']
+  needsMain: boolean
+}
+
+/** The place of one thread. */
+interface Slot {
+  readonly role: ThreadRole
+  readonly memory: ThreadMemory
+  thread?: CheckThread
+  job?: Job | undefined
+  idleTimer?: Timer
+  /** Its thread probably still has the settings under this prefix. */
+  lastPrefix?: string
 }
 
 /**
- * Checks in worker threads, so that a slow pattern cannot block the event loop. They start on demand.
+ * Checks in two worker threads, so that a slow pattern cannot block the event loop. They start on demand.
  * @param script The path of the compiled `schema-worker.ts`.
  */
 export function workerChecker(
+  memory: SchemaMemory,
   clock: Clock = systemClock,
   script: string = packagePath('dist', 'schema-worker.js'),
 ): SchemaChecker {
-  return new WorkerChecker(script, clock)
+  return new WorkerChecker(memory, clock, script)
 }
 
 class WorkerChecker implements SchemaChecker {
   readonly #script: string
   readonly #clock: Clock
-  /** In order of arrival. */
-  readonly #waiting = new Set<Job>()
-  readonly #running = new Map<Job, CheckThread>()
-  /** Each with the timer that stops it. The last one is used next, so that a spare one expires. */
-  readonly #idle = new Map<CheckThread, Timer>()
+  readonly #queue: CheckQueue<Job>
+  readonly #main: Slot
+  readonly #spare: Slot
   #isClosed = false
 
-  constructor(script: string, clock: Clock) {
+  constructor(memory: SchemaMemory, clock: Clock, script: string) {
+    const { main, spare } = divideMemory(memory)
     this.#script = script
     this.#clock = clock
+    this.#queue = new CheckQueue(clock)
+    this.#main = { role: 'main', memory: main }
+    this.#spare = { role: 'spare', memory: spare }
   }
 
-  check(request: SchemaCheck, signal?: CancelSignal): Promise<SchemaVerdict> {
-    return this.#submit(request, signal) as Promise<SchemaVerdict>
+  check(request: SchemaCheck, claimant?: Claimant): Promise<SchemaVerdict> {
+    return this.#submit(request, claimant) as Promise<SchemaVerdict>
   }
 
-  recheck(request: SchemaRecheck, signal?: CancelSignal): Promise<SchemaVerdict | undefined> {
-    return this.#submit(request, signal)
+  recheck(request: SchemaRecheck, claimant?: Claimant): Promise<SchemaVerdict | undefined> {
+    return this.#submit(request, claimant)
   }
 
-  async #submit(request: WorkerRequest, signal?: CancelSignal): Promise<SchemaVerdict | undefined> {
+  async #submit(
+    request: WorkerRequest,
+    { client = programClient, signal }: Claimant = {},
+  ): Promise<SchemaVerdict | undefined> {
     if (this.#isClosed) throw new MetastoreError('server-stopped')
     if (signal?.aborted) throw signal.reason
-    const job = { request, ...Promise.withResolvers<SchemaVerdict | undefined>() }
-    this.#waiting.add(job)
+    const bytes = receivedBytesOf(request)
+    if (bytes > this.#main.memory.roomBytes) {
+      // The edits may include changes that a whole read would not have.
+      if ('baseId' in request) return undefined
+      throw this.#outOfMemory(request)
+    }
+    const job = {
+      ...Promise.withResolvers<SchemaVerdict | undefined>(),
+      request,
+      prefix: request.prefix,
+      client,
+      signal,
+      needsMain: bytes > this.#spare.memory.roomBytes,
+    }
+    this.#queue.waiting.add(job)
     this.#dispatch()
     try {
       return await abortable(job.promise, signal)
     } finally {
-      this.#waiting.delete(job)
+      this.#queue.waiting.delete(job)
     }
+  }
+
+  async freeMemory(): Promise<void> {
+    const idle = [this.#main, this.#spare].filter(({ job }) => job === undefined)
+    for (const { idleTimer } of idle) idleTimer?.cancel()
+    await Promise.all(idle.map(({ thread }) => thread?.stop()))
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
     const error = new MetastoreError('server-stopped')
-    for (const job of [...this.#waiting, ...this.#running.keys()]) job.reject(error)
-    for (const timer of this.#idle.values()) timer.cancel()
-    const threads = [...this.#running.values(), ...this.#idle.keys()]
-    this.#waiting.clear()
-    this.#idle.clear()
-    await Promise.all(threads.map((thread) => thread.stop()))
+    for (const job of this.#queue.waiting) job.reject(error)
+    this.#queue.waiting.clear()
+    for (const slot of [this.#main, this.#spare]) {
+      slot.job?.reject(error)
+      slot.job = undefined
+    }
+    await this.freeMemory()
   }
 
-  /** A check runs on after its caller has left, so a prefix is limited to one thread. */
   #dispatch(): void {
-    for (const job of this.#waiting) {
-      if (this.#running.size === maxThreads) return
-      if (this.#running.keys().some(({ request }) => request.prefix === job.request.prefix))
-        continue
-      this.#waiting.delete(job)
-      this.#run(job).catch(job.reject)
+    const [main, spare] = [this.#main, this.#spare]
+    const isReturning =
+      spare.thread?.isStopped === false && this.#queue.next('spare')?.prefix === spare.lastPrefix
+    for (const slot of isReturning ? [spare, main] : [main, spare]) {
+      const job = slot.job === undefined ? this.#queue.next(slot.role) : undefined
+      if (job !== undefined) void this.#run(slot, job)
     }
   }
 
-  async #run(job: Job): Promise<void> {
-    const thread = this.#takeIdle() ?? new CheckThread(this.#script, this.#clock)
-    this.#running.set(job, thread)
-    await thread.check(job.request).then(job.resolve, job.reject)
-    this.#running.delete(job)
-    if (!thread.isStopped) {
-      const expire = (): void => {
-        this.#idle.delete(thread)
-        void thread.stop()
-      }
-      this.#idle.set(thread, this.#clock.schedule(idleMs, expire))
+  async #run(slot: Slot, job: Job): Promise<void> {
+    this.#queue.start(job)
+    slot.idleTimer?.cancel()
+    slot.job = job
+    slot.lastPrefix = job.prefix
+    const outcome = await this.#checkIn(slot, job).catch(
+      ({ code, name }: NodeJS.ErrnoException): CheckOutcome => {
+        const problem = `the validator's thread cannot start (${code ?? name})`
+        return { kind: 'failed', problem, cpuMs: 0 }
+      },
+    )
+    if (this.#isClosed) return
+    const { thread } = slot
+    slot.job = undefined
+    if (thread?.isStopped === false) {
+      slot.idleTimer = this.#clock.schedule(idleMs, () => void thread.stop())
     }
+    this.#queue.finish(job, outcome.cpuMs)
+    this.#settle(job, outcome, slot.role)
     this.#dispatch()
   }
 
-  #takeIdle(): CheckThread | undefined {
-    for (const [thread, timer] of [...this.#idle].reverse()) {
-      timer.cancel()
-      this.#idle.delete(thread)
-      if (!thread.isStopped) return thread
+  /** A check runs out of memory only in a new thread, so that earlier ones cannot make it fail. */
+  async #checkIn(slot: Slot, job: Job): Promise<CheckOutcome> {
+    if (slot.thread?.isStopped) await slot.thread.stop()
+    if (this.#isClosed) return { kind: 'displaced', cpuMs: 0 }
+    if (slot.thread?.isStopped !== false) {
+      slot.thread = new CheckThread(this.#script, this.#clock, slot.memory)
     }
-    return undefined
+    const { isUsed } = slot.thread
+    const outcome = await slot.thread.check(
+      job.request,
+      (cpuMs) =>
+        slot.role === 'spare' && cpuMs >= slowCheckMs && this.#queue.next('spare') !== undefined,
+    )
+    if (outcome.kind !== 'heap-full' || !isUsed) return outcome
+    const repeated = await this.#checkIn(slot, job)
+    return { ...repeated, cpuMs: outcome.cpuMs + repeated.cpuMs }
   }
+
+  #settle(job: Job, outcome: CheckOutcome, role: ThreadRole): void {
+    const { request } = job
+    if (outcome.kind === 'verdict') job.resolve(outcome.verdict)
+    else if (outcome.kind === 'error') job.reject(new MetastoreError(outcome.code, outcome.message))
+    else if (outcome.kind === 'failed') job.reject(checkFailure(request, outcome.problem))
+    else if (outcome.kind === 'too-slow') job.reject(checkFailure(request, tooSlow))
+    else if (role === 'main') job.reject(this.#outOfMemory(request))
+    else if (!job.signal?.aborted) {
+      job.needsMain = true
+      this.#queue.waiting.add(job)
+    }
+  }
+
+  #outOfMemory(request: WorkerRequest): MetastoreError {
+    const { heapMebibytes, remedy } = this.#main.memory
+    const remedies = 'store less under the prefix, or use smaller schemas for smaller prefixes'
+    return checkFailure(
+      request,
+      `the check needs more than ${heapMebibytes} MiB of memory; ${remedy ? `${remedy}, ` : ''}${remedies}`,
+    )
+  }
+}
+
+const tooSlow = `the check took more than ${schemaCheckMs / 1000} s; simplify the schema's patterns`
+
+/** A thread has no say in what it receives, so that must fit before it is sent. */
+function receivedBytesOf(request: WorkerRequest): number {
+  const settings =
+    'baseId' in request
+      ? Array.from(request.edits, ([key, value = '']) => ({ key, value }))
+      : request.settings
+  return settings.reduce((sum, setting) => sum + leastHeapBytesOf(setting), 0)
 }

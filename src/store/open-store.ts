@@ -371,6 +371,7 @@ function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftN
   const stamps = new Stamps({ time, versions, state, logger })
   const reads = new ReadBudget(budget.responses, nextTurn)
   const checker = options.schemaChecker
+  state.onRestoring(() => void checker?.freeMemory?.())
   const ruleGate = new RuleGate({ state, node, reads, budget, clock, memberId, checker })
   return {
     engine,

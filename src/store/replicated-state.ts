@@ -90,6 +90,7 @@ export class ReplicatedState implements StateMachine {
   #log: AppliedLog | undefined
   readonly #responses = new Hook<CommandResponse>()
   readonly #events = new Hook<ApplyOutcome>()
+  readonly #restoring = new Hook()
   readonly #restored = new Hook()
   readonly #raised = new Hook()
   readonly #compacted = new Hook()
@@ -189,6 +190,11 @@ export class ReplicatedState implements StateMachine {
   /** Adds a listener that receives each revision's events when they become visible. */
   onEvents(publish: (outcome: ApplyOutcome) => void): void {
     this.#events.add(publish)
+  }
+
+  /** Adds a listener that is called before a snapshot is read into a second copy of the state. */
+  onRestoring(listener: () => void): void {
+    this.#restoring.add(listener)
   }
 
   /**
@@ -431,6 +437,7 @@ export class ReplicatedState implements StateMachine {
   }
 
   async restore(source: SnapshotSource): Promise<RestoredState> {
+    this.#restoring.emit()
     const replacement = await this.#engine.replacement()
     try {
       const received = await this.#state.receive(replacement, source)

@@ -21,5 +21,8 @@ export const ruleLimits = {
 /** The CPU time that compiling a schema and checking one prefix may take. */
 export const schemaCheckMs = 2000
 
+/** The most memory that a member sets aside for schema checks. */
+export const maxSchemaBytes: number = 768 * mebibyte
+
 /** `status` warns once a prefix uses this fraction of its quota. */
 export const quotaWarningFraction = 0.9

@@ -1,4 +1,4 @@
-import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { Claimant } from '../../base/budgets/fair-budget.js'
 import type { ByteString } from '../../base/encoding/byte-string.js'
 
 /** A JSON Schema with the files that it refers to, as `PrefixSchema` in `rules.proto`. */
@@ -53,18 +53,28 @@ export interface SchemaVerdict {
   readonly count: number
 }
 
+/** The memory that a checker may use. */
+export interface SchemaMemory {
+  /** For all its threads, in and outside their heaps. */
+  readonly totalBytes: number
+  /** The largest heap that the runtime allows a thread. */
+  readonly maxHeapBytes: number
+}
+
 /** Validates settings. It never runs in apply, so its verdicts may differ between releases. */
 export interface SchemaChecker {
   /**
    * @throws MetastoreError `invalid-rule` if the schema does not compile, `schema-check-failed` if
-   * the check exceeds its time or memory, `server-stopped`, and the reason of `signal`
+   * the check exceeds its time or memory, `server-stopped`, and the reason of the claimant's signal
    */
-  check(request: SchemaCheck, signal?: CancelSignal): Promise<SchemaVerdict>
+  check(request: SchemaCheck, claimant?: Claimant): Promise<SchemaVerdict>
   /**
    * Like {@link check}. Returns undefined if the checker no longer has the earlier settings, or if
    * the edited ones may exceed `ruleLimits`.
    */
-  recheck(request: SchemaRecheck, signal?: CancelSignal): Promise<SchemaVerdict | undefined>
+  recheck(request: SchemaRecheck, claimant?: Claimant): Promise<SchemaVerdict | undefined>
+  /** Drops what it keeps between checks. */
+  freeMemory?(): Promise<void>
   /** Rejects pending checks. Idempotent. */
   close(): Promise<void>
 }

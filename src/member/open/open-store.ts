@@ -12,6 +12,7 @@ import {
   type OpenStoreOptions,
   openStore,
   type ReplicatedStore,
+  schemaMemoryOf,
 } from '../../store/index.js'
 import { entriesLostError } from '../errors.js'
 import type { MemberSpace } from '../install/open-space.js'
@@ -49,7 +50,8 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const engine = await openEngine(options, offset)
   const warnings = new RateLimitedLogger(logger, clock)
   const log = new ClusterLog(logger)
-  const { rowCacheBytes } = memoryLimitsOf(options, identity.engine)
+  const memoryLimits = memoryLimitsOf(options, identity.engine)
+  const { rowCacheBytes } = memoryLimits
   const isSeeding = (options.recovery?.seed?.stage ?? 'done') !== 'done'
   // An option or limit that is not set here gets the configuration field of the same name.
   return openStore({
@@ -82,7 +84,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     progressIntervalMs: configuration.watchProgressIntervalMs,
     earlyCompaction: earlyCompactionOf(options),
     passwords: new BcryptPasswords(configuration.bcryptCost),
-    schemaChecker: options.environment.openSchemaChecker?.(),
+    schemaChecker: options.environment.openSchemaChecker?.(schemaMemoryOf(memoryLimits)),
     certificatesLogIn: configuration.clientTls?.clients.isRequired,
     tokenTtlMs: configuration.authTokenTtlMs,
     jsonWebTokens,

@@ -37,13 +37,14 @@ export class Lanes {
   /**
    * Holds the lanes while `work` runs. A write passes through their queues one by one, and takes the
    * slots only at the head of the last, so the backlog of one lane holds up no other. `prefixes`
-   * must be sorted, which rules out deadlock.
+   * must be sorted, which rules out deadlock. `work` must call `holdAll` to get the slots of
+   * {@link enclosingPrefixes}, which it shares with the writes under other inner prefixes.
    * @throws MetastoreError `prefix-queue-full`, and the errors of {@link FairBudget.acquire}
    */
   async run<T>(
     prefixes: readonly ByteString[],
     write: LaneWrite,
-    work: () => Promise<T>,
+    work: (holdAll: () => Promise<void>) => Promise<T>,
   ): Promise<T> {
     const user = { ...write }
     const lanes = new Map(prefixes.map((prefix) => [prefix, this.#join(prefix, user)]))
@@ -56,12 +57,15 @@ export class Lanes {
         if (turn !== undefined) await this.#room.wait(load, write, turn)
         held.push(head)
       }
-      for (const { slot } of lanes.values()) {
-        const turn = slot.acquire(1, write)
-        if (turn !== undefined) await turn
-        held.push(slot)
+      const slots = Array.from(lanes.values(), ({ slot }) => slot)
+      const holdAllBut = async (count: number): Promise<void> => {
+        for (const slot of slots.splice(count).reverse()) {
+          await slot.acquire(1, write)
+          held.push(slot)
+        }
       }
-      return await work()
+      await holdAllBut(enclosingPrefixes(prefixes).length)
+      return await work(() => holdAllBut(0))
     } finally {
       for (const budget of held) budget.release(1)
       for (const [prefix, lane] of lanes) {
@@ -97,6 +101,13 @@ export class Lanes {
     lane.users.add(user)
     return lane
   }
+}
+
+/** The first of these sorted prefixes, as long as each encloses all that follow it. */
+export function enclosingPrefixes(prefixes: readonly ByteString[]): ByteString[] {
+  const last = prefixes.at(-1) ?? ''
+  const count = prefixes.findIndex((prefix) => prefix === last || !last.startsWith(prefix))
+  return prefixes.slice(0, count)
 }
 
 function idleLane(): Lane {

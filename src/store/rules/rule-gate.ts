@@ -29,10 +29,10 @@ import { rulesVersion } from '../mvcc/release.js'
 import { estimateCost } from '../proposal-rules/apply-cost.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Effect, effectOf } from './edited-settings.js'
-import { Lanes, type LaneWrite } from './lanes.js'
 import { onlyDeletedKey, Releases } from './releases.js'
+import { enclosingPrefixes, Lanes, type LaneWrite } from './lanes.js'
 import { noValidator, violationError } from './rule-errors.js'
-import { SettingsChecks } from './settings-checks.js'
+import { type PlannedCheck, SettingsChecks } from './settings-checks.js'
 import { Turns } from './turns.js'
 import { type QueuedWrite, WaitingRoom } from './waiting-room.js'
 import { WriteRates } from './write-rate.js'
@@ -50,6 +50,12 @@ interface Judgement {
   readonly prefix: ByteString
   readonly verdict: SchemaVerdict
   readonly isStored: boolean
+}
+
+interface Validation {
+  /** Prefixes whose schemas are left for later. */
+  readonly skipped?: readonly ByteString[]
+  readonly passed?: WritePlan | undefined
 }
 
 export interface RuleGateParts {
@@ -82,7 +88,7 @@ export class RuleGate {
   readonly #lanes: Lanes
   readonly #turns: Turns
   readonly #releases: Releases
-  readonly #checks = new SettingsChecks()
+  readonly #checks: SettingsChecks
   readonly #paced = new WeakSet<Command>()
   #isClosed = false
 
@@ -92,6 +98,7 @@ export class RuleGate {
     const room = new WaitingRoom(budget.requests.capacity)
     const rateOf = (prefix: ByteString) => rules.get(prefix)?.quota?.writesPerSecond ?? 0
     this.#parts = parts
+    this.#checks = new SettingsChecks(budget.requests.capacity / 2)
     this.#rates = new WriteRates({ clock, room, rateOf })
     this.#lanes = new Lanes(room)
     this.#turns = new Turns(clock, memberId)
@@ -142,15 +149,19 @@ export class RuleGate {
     const prefix = toByteString(request.prefix)
     const schemaDigest = digestOfSchema(schema)
     const sizeBytes = schemaBytesOf(schema)
-    const submitted = this.#inLanes([prefix], { ...options, sizeBytes }, async () => {
+    const read = async () => {
       const settings = await reads.scan(
         (share) => state.keyValues.compare(readSettings, prefix, share),
         options,
       )
-      const check = { prefix, schema, schemaDigest, settings }
-      const verdict = await this.#checkerOf(prefix).check(check, options.signal)
+      return { checks: [{ request: { prefix, schema, schemaDigest, settings } }] as const }
+    }
+    const submitted = this.#inLanes([prefix], { ...options, sizeBytes }, async () => {
+      using held = await this.#checks.hold(read, options)
+      const [{ request: check }] = held.checks
+      const verdict = await this.#checkerOf(prefix).check(check, options)
       this.#requireValid({ prefix, verdict, isStored: true }, options)
-      return submit({ request, settingsDigest: digestOfSettings(settings) })
+      return submit({ request, settingsDigest: digestOfSettings(check.settings) })
     })
     return abortable(submitted, options.signal, writeCanceledError)
   }
@@ -246,8 +257,13 @@ export class RuleGate {
     const { command, options, sizeBytes } = write
     const prefixes = this.#schemasOf(command).map(({ prefix }) => prefix)
     const keys = writtenKeys(command)
-    return this.#inLanes(prefixes, { ...options, sizeBytes, keys }, async () => {
-      const plan = await this.#validate(write, false)
+    const enclosing = enclosingPrefixes(prefixes)
+    return this.#inLanes(prefixes, { ...options, sizeBytes, keys }, async (holdAll) => {
+      // A slow inner schema must not hold up the other writes under an outer one.
+      const passed =
+        enclosing.length === 0 ? undefined : await this.#validate(write, { skipped: enclosing })
+      await holdAll()
+      const plan = await this.#validate(write, { passed })
       const approval = { revision: plan.revision, digest: plan.digest, memberId }
       const header = CommandHeader.create({ ...command.header, approval })
       const approved = Command.create({ ...command, header })
@@ -257,36 +273,52 @@ export class RuleGate {
   }
 
   /** Returns the plan of a write that leaves valid settings. */
-  async #validate(write: GatedWrite<unknown>, readsAll: boolean): Promise<WritePlan> {
+  async #validate(
+    write: GatedWrite<unknown>,
+    { skipped = [], passed }: Validation,
+  ): Promise<WritePlan> {
     const { state, reads } = this.#parts
     const { command, options } = write
-    const { plan, checks } = await reads.scan((share) => {
-      // Permissions and rules may have changed during the wait.
-      this.#admit(command)
-      const request = { command, rules: this.#schemasOf(command) }
-      return state.keyValues.compare((...read) => this.#checks.plan(read, readsAll), request, share)
-    }, options)
+    const scan = (readsAll: boolean) =>
+      reads.scan((share) => {
+        // Permissions and rules may have changed during the wait.
+        this.#admit(command)
+        const rules = this.#schemasOf(command).filter(({ prefix }) => !skipped.includes(prefix))
+        return state.keyValues.compare(
+          (...read) => this.#checks.plan(read, { readsAll, passed }),
+          { command, rules },
+          share,
+        )
+      }, options)
+    for (let readsAll = false; ; readsAll = true) {
+      using held = await this.#checks.hold(() => scan(readsAll), options)
+      if (await this.#runChecks(held.checks, options)) return held.plan
+    }
+  }
+
+  /** Returns false if the checker lacks the earlier settings of a prefix. */
+  async #runChecks(checks: readonly PlannedCheck[], options: WriteOptions): Promise<boolean> {
     for (const check of checks) {
       const { prefix } = check.rule
-      const verdict = await this.#checks.run(this.#checkerOf(prefix), check, options.signal)
-      if (verdict === undefined) return this.#validate(write, true)
+      const verdict = await this.#checks.run(this.#checkerOf(prefix), check, options)
+      if (verdict === undefined) return false
       this.#requireValid({ prefix, verdict, isStored: false }, options)
     }
-    return plan
+    return true
   }
 
   /** Repeats `attempt` on the current state while it loses races. Other failures may have had an effect. */
   #inLanes<Response>(
     prefixes: readonly ByteString[],
     write: LaneWrite,
-    attempt: () => Promise<Response>,
+    attempt: (holdAll: () => Promise<void>) => Promise<Response>,
   ): Promise<Response> {
-    return this.#lanes.run(prefixes, write, async () => {
+    return this.#lanes.run(prefixes, write, async (holdAll) => {
       for (let attempts = 1; ; attempts++) {
         await this.#turns.wait(prefixes, write.signal)
         await this.#catchUp(prefixes, write)
         try {
-          return await attempt()
+          return await attempt(holdAll)
         } catch (error) {
           if (!hasCode(error, 'schema-conflict') || attempts === maxAttempts) throw error
         }

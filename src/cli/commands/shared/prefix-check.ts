@@ -5,11 +5,12 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import { type RangeStore, readPrefix } from '../../../client/stored-entries.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
 import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
-import { ruleLimits } from '../../../domain/rules/rule-limits.js'
+import { maxSchemaBytes, ruleLimits } from '../../../domain/rules/rule-limits.js'
 import type { SchemaBundle } from '../../../domain/rules/schema-checker.js'
 import { problemLines } from '../../../schema/schema-check.js'
 import type { CheckedEntry } from '../../../schema/settings-tree.js'
 import { workerChecker } from '../../../schema/worker-checker.js'
+import { heapBytes } from '../../../system/heap.js'
 import type { Change, ImportFile, StoredEntry } from '../../../transfer/index.js'
 import { formatSize } from '../../output/printing.js'
 
@@ -32,7 +33,7 @@ export async function checkPrefixes(
   schemaOf: (prefix: ByteString) => SchemaBundle | Promise<SchemaBundle>,
   write?: PlannedWrite,
 ): Promise<{ prefix: ByteString; problems: string[] } | undefined> {
-  const checker = workerChecker()
+  const checker = workerChecker({ totalBytes: maxSchemaBytes, maxHeapBytes: heapBytes() })
   try {
     for (const prefix of prefixes) {
       const schema = await schemaOf(prefix)
