@@ -11,6 +11,7 @@ import { messageOf } from '../base/errors/errors.js'
 import { isError } from '../base/runtime/realm.js'
 import { ErrorList, useErrorList } from './error-list.js'
 import { multipleOf } from './multiple-of.js'
+import { patternCompiler } from './patterns.js'
 
 const maxFiles = 1000
 /** Generated code is copied a few times, each in one allocation, and then compiled. */
@@ -54,7 +55,7 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     code: {
       // Optimizing the generated code takes longer than it saves.
       optimize: false,
-      regExp: Object.assign(lenientRegExp, { code: 'RegExp' }),
+      regExp: Object.assign(patternCompiler(source.reserve), { code: 'RegExp' }),
       process(code) {
         source.reserve?.(code.length * heapBytesPerCodeChar)
         return useErrorList(code)
@@ -119,15 +120,6 @@ function validatorFor(declared: unknown, schema: AnySchemaObject, options: Optio
   throw new Error(
     problem ?? `unsupported $schema ${quote(String(declared))}; use a draft from 4 to 2020-12`,
   )
-}
-
-/** Unicode mode rejects needless escapes such as `\_`, which other validators accept. */
-function lenientRegExp(pattern: string, flags: string): RegExp {
-  try {
-    return new RegExp(pattern, flags)
-  } catch {
-    return new RegExp(pattern)
-  }
 }
 
 /** Maps the URIs of schemas to files. */

@@ -17,7 +17,7 @@ const sizes = {
   string: 24,
   fraction: 16,
   /** The hidden class or dictionary entry for a property name that has not occurred recently. */
-  newName: 160,
+  newName: 112,
 }
 
 /** The part of {@link HeapEstimator.heapBytesOf} that needs no scan, which is enough to receive the setting. */
