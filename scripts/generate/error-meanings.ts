@@ -43,7 +43,7 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'scan-too-large':
     'Nothing was changed. A transaction that can write exceeds a [scan limit](limits.md#scans-in-a-write). Use fewer or smaller ranges, or read them in a separate request.',
   'schema-check-failed':
-    'The settings under a prefix with a schema exceed a limit on their size or on the time of a check.',
+    'The settings under a prefix with a schema exceed a limit on their size or on the time or memory of a check.',
   'schema-conflict':
     'Other writes to a prefix with a schema came first on every attempt. Nothing was changed, so it is safe to retry.',
   'schema-violation':

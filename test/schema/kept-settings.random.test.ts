@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { inlineChecker } from '../../src/schema/inline-checker.js'
-import { KeptSettings } from '../../src/schema/kept-settings.js'
-import { readTree } from '../../src/schema/settings-tree.js'
+import { KeptSettings, unlimitedRoom } from '../../src/schema/kept-settings.js'
+import { readTree, type SettingsTree } from '../../src/schema/settings-tree.js'
 import { cases } from '../support/effort.js'
 import { checkOf } from './checks.js'
 
@@ -23,7 +23,16 @@ const recheckOf = (
   edits: new Map(edits),
 })
 
-test('edited settings equal those that are read whole', () => {
+/** Leaves out the estimated sizes. */
+function contentOf(tree: SettingsTree | undefined) {
+  if (tree === undefined || 'violation' in tree) return tree
+  const leaves = tree.leaves
+    .entries()
+    .map(([name, { key, value }]) => [name, { key, value }] as const)
+  return { ...tree, leaves: new Map(leaves) }
+}
+
+test('edited settings equal those that are read whole', async () => {
   const property = fc.property(
     fc.array(fc.array(edit, { maxLength: 2 }), { size: 'large' }),
     (writes) => {
@@ -36,11 +45,13 @@ test('edited settings equal those that are read whole', () => {
           else stored.set(key, value)
         }
         const settings = Array.from(stored, ([key, value]) => ({ key, value }))
-        expect(kept.edit(recheckOf(baseId, edits))).toEqual(readTree('p/', settings))
+        expect(contentOf(kept.edit(recheckOf(baseId, edits)))).toEqual(
+          contentOf(readTree('p/', settings)),
+        )
       }
     },
   )
-  fc.assert(property, { numRuns: cases(100) })
+  await fc.assert(property, { numRuns: cases(100) })
 })
 
 test('overwriting a key builds no new tree', () => {
@@ -51,7 +62,7 @@ test('overwriting a key builds no new tree', () => {
 })
 
 test('there is no verdict for an outdated or evicted base, or for a result that may be too large', async () => {
-  const checker = inlineChecker()
+  const checker = inlineChecker({ ...unlimitedRoom, capacityBytes: 6 * 1024 * 1024 })
   const large = 'v'.repeat(4 * 1024 * 1024)
   await checker.check({ ...checkOf({}), id: 0 })
   expect(await checker.recheck(recheckOf(0, []))).toEqual({ violations: [], count: 0 })
@@ -62,7 +73,10 @@ test('there is no verdict for an outdated or evicted base, or for a result that 
   expect(await checker.recheck(recheckOf(2, []))).toBeUndefined()
   expect(await checker.recheck(recheckOf(3, [['q/b', large]], 'q/'))).toBeUndefined()
 
-  await checker.check({ ...checkOf({}), id: 5 })
   const many = Array.from({ length: 20_001 }, (_, index): [string, string] => [`p/${index}`, ''])
-  expect(await checker.recheck(recheckOf(5, many))).toBeUndefined()
+  for (const edits of [many, Object.entries({ 'p/a': large, 'p/b': large })]) {
+    const kept = new KeptSettings()
+    kept.read({ ...checkOf({}), id: 5 })
+    expect(kept.edit(recheckOf(5, edits))).toBeUndefined()
+  }
 })

@@ -1,3 +1,6 @@
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { CancelSource } from '../../src/base/async/cancel-signal.js'
 import { workerChecker } from '../../src/schema/worker-checker.js'
@@ -8,9 +11,13 @@ const slow = (prefix: string) =>
   checkOf({ additionalProperties: { pattern: '^(a+)+$' } }, { a: `${'a'.repeat(80)}!` }, prefix)
 const quick = (prefix: string) => checkOf({ required: ['a'] }, {}, prefix)
 
-function start(script?: string) {
+function start({ mebibytes = 64, script = undefined as string | undefined } = {}) {
   const clock = new FakeClock()
-  const checker = workerChecker(clock, script)
+  const checker = workerChecker(
+    { totalBytes: mebibytes * 2 ** 20, maxHeapBytes: 2 ** 32 },
+    clock,
+    script,
+  )
   onTestFinished(() => checker.close())
   /** Resolves with the number of violations, or the error. */
   const check = (...args: Parameters<typeof checker.check>) =>
@@ -46,7 +53,7 @@ test('a thread keeps the settings for a recheck until it stops', async () => {
 test('a slow pattern fails after 6 s at most, and holds one thread even if its callers leave', async () => {
   const { clock, check, untilTimers } = start()
   const [first, waiting] = [new CancelSource(), new CancelSource()]
-  const abandoned = [check(slow('p/'), first), check(slow('p/'), waiting)]
+  const abandoned = [check(slow('p/'), { signal: first }), check(slow('p/'), { signal: waiting })]
   await untilTimers(1)
   first.abort('left')
   waiting.abort('left')
@@ -82,7 +89,46 @@ test('runs two checks at a time, and closing rejects all', async () => {
   expect(clock.timerCount).toBe(0)
 })
 
+test('a quick check does not wait for slow ones under several prefixes', async () => {
+  const { clock, check } = start()
+  const slowOnes = ['a/', 'b/', 'c/', 'd/'].map((prefix) => check(slow(prefix), { client: 'ann' }))
+  const outcome = check(quick('e/'), { client: 'bob' })
+  await expect
+    .poll(() => clock.advance(20).then(() => Promise.race([...slowOnes, outcome, undefined])))
+    .toBe(1)
+})
+
+test('settings that need too much memory fail alone, and pass with more', async () => {
+  const large = checkOf({}, { a: JSON.stringify(Array(300_000).fill({})) })
+  const long = checkOf({ additionalProperties: { pattern: '^(a|b)*$' } }, { a: 'a'.repeat(1e6) })
+  const { checker, check } = start()
+  await checker.check({ ...quick('kept/'), id: 1 })
+  for (const each of [large, long]) {
+    expect(await check(each)).toMatchObject({
+      code: 'schema-check-failed',
+      message: expect.stringContaining('more than 26 MiB of memory; give the member more memory'),
+    })
+  }
+  // They were rejected in time, so the thread lives on.
+  const recheck = { ...quick('kept/'), baseId: 1, id: 2, edits: new Map() }
+  expect(await checker.recheck(recheck)).toMatchObject({ count: 1 })
+  await checker.freeMemory?.()
+  expect(await checker.recheck({ ...recheck, baseId: 2, id: 3 })).toBeUndefined()
+
+  // The second one is too large for the spare thread, and moves to the main one.
+  const larger = start({ mebibytes: 128 })
+  const both = [larger.check(long), larger.check({ ...large, prefix: 'p' })]
+  expect(await Promise.all(both)).toEqual([0, 0])
+})
+
+test('the heap is limited under --max-old-space-size too', async () => {
+  const script = join(import.meta.dirname, 'check-under-flag.ts')
+  const options = ['--max-old-space-size=4096', '--import=tsx']
+  const { stdout } = await promisify(execFile)(process.execPath, [...options, script])
+  expect(stdout).toMatch(/^.*needs more than 26 MiB of memory.*\n0\n0\n$/)
+})
+
 test('a missing script fails the check', async () => {
-  const { check } = start('/nonexistent/schema-worker.js')
+  const { check } = start({ script: '/nonexistent/schema-worker.js' })
   expect((await check(quick('p/'))).message).toContain('MODULE_NOT_FOUND')
 })

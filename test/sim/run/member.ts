@@ -132,7 +132,7 @@ export class SimulatedMember {
     const drift = (sign * scenario.driftPerThousand) / 1000
     this.machine.start(flags, {
       tuning: this.#tuning(),
-      openSchemaChecker: inlineChecker,
+      openSchemaChecker: () => inlineChecker(),
       clockRate: 1 + drift,
       dateOffsetMs: () => drift * this.#world.clock.nowMs() + this.#clockErrorMs(),
       nextTurn: scenario.pausesAmidRequests ? (process) => this.#slowTurn(process) : undefined,
