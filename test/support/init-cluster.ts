@@ -1,7 +1,15 @@
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { appendFileSync, copyFileSync, existsSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs'
+import { dirname, join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { freePort } from '../../src/embed/testing/free-ports.js'
@@ -64,7 +72,7 @@ export async function createCluster(names: readonly string[], backup?: BackupSet
     },
     /** Runs a command with the variables of a folder's env file, and returns all its output. */
     async as(user: string, line: string) {
-      const { out, err } = await runLine(line, sourced('sh', cluster.path(`${user}/env`)))
+      const { out, err } = await runLine(line, variablesOf(cluster.path(`${user}/env`)))
       return out + err
     },
   }
@@ -84,6 +92,14 @@ export async function createCluster(names: readonly string[], backup?: BackupSet
   for (const name of names)
     appendFileSync(cluster.path(`${name}/metastore.yaml`), backup?.settings ?? '')
   return cluster
+}
+
+const knownVariables = new Map<string, Record<string, string>>()
+
+/** Tests poll with commands, so this starts a shell only if the file or its folder has changed. */
+function variablesOf(path: string): Record<string, string> {
+  const state = JSON.stringify([path, readFileSync(path, 'utf8'), readdirSync(dirname(path))])
+  return knownVariables.getOrInsertComputed(state, () => sourced('sh', path))
 }
 
 export function sourced(shell: string, path: string, cwd = '/'): Record<string, string> {

@@ -234,6 +234,11 @@ test('a member without data takes clients only while no peer can serve, and alwa
   expect(await isOpen()).toBe(false)
   expect([await codeOf(metrics, 'livez'), await codeOf(metrics, 'readyz')]).toEqual([200, 503])
 
+  // Shortens the 5 s after which the port reopens.
+  const schedule = system.clock.schedule.bind(system.clock)
+  using _hurry = vi
+    .spyOn(system.clock, 'schedule')
+    .mockImplementation((ms, callback) => schedule(ms === 5000 ? 500 : ms, callback))
   await third.close()
   await waitFor('the port', isOpen)
 }, 90_000)

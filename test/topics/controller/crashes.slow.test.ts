@@ -69,7 +69,8 @@ const reusingIds: AlterGroups = (groups) => {
 
 test("detects a topic that reuses an earlier topic's groups", async () => {
   const play = async () => {
-    for (let seed = 1; seed <= 100; seed++)
+    // The first seed finds it. The others allow for changes in timing.
+    for (let seed = 8; seed <= 100; seed++)
       await new TopicsRun(seed, reusingIds, { names: ['a'], replicas: [3] }).play()
   }
   const { actual, expected } = await play().catch((error) => error)
