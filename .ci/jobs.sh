@@ -134,8 +134,11 @@ watch_job() {
   while sleep 0.5 && [[ ! -e $results/$1.exited ]]; do
     size=$(stat -c %s "$results/$1.output")
     ((size == previous_size)) || last_output=$SECONDS previous_size=$size
-    # A background job may get no CPU time at all until the others have finished.
-    if [[ -n ${in_background[$1]-} && -e $results/.foreground ]]; then start=$SECONDS last_output=$SECONDS; fi
+    # A background job may get almost no CPU time, so it may be silent, and its time counts only once the others have finished.
+    if [[ -n ${in_background[$1]-} ]]; then
+      last_output=$SECONDS
+      [[ ! -e $results/.foreground ]] || start=$SECONDS
+    fi
     if ((SECONDS - last_output > max_silent_seconds)); then
       stop_job "$1" "has printed nothing for $max_silent_seconds s"
       return
