@@ -36,6 +36,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
     'Too many writes wait for the write rate or the schema check of a prefix. Nothing was changed, so it is safe to retry.',
   'prefix-quota-exceeded':
     'The values and history under a prefix would exceed its quota. Other prefixes are not affected.',
+  'too-many-leases':
+    'The user has its [share of leases](../operations/tls-and-auth.md#leases). Other users are not affected.',
   'rollback-conflict':
     'Nothing was changed. Review the new diff, then [roll back](../guides/history.md#rollback) again.',
   'rollback-too-large':

@@ -42,6 +42,7 @@ A rejection has \`prefixes\`, \`revision\`, \`reason\`, \`instances\`, \`undo\`,
   'cert rotate': 'the `step`, the `files` to copy, and the `next` step',
   status: 'a [`ClusterStatus`](node-api.md#clusterstatus)',
   top: `\`prefix\`, \`windowSeconds\`, \`total\`, \`prefixCount\`, \`prefixes\`, \`clients\` and \`missingMembers\`, and any \`quotas\`, as in [\`quota list\`](#metastore-quota-list).
+If leases have users, each of the \`leaseUsers\` has \`user\`, \`leases\`, \`limit\` (0 for none) and \`isRemoved\`, and \`leaseUserCount\` includes those not listed.
 A prefix has \`prefix\`, \`isKey\`, \`keys\`, \`bytes\`, \`historyVersions\` and \`historyBytes\`.
 A client has \`kind\`, \`name\`, \`address\`, \`requests\`, \`timeMs\`, \`receivedBytes\`, \`sentBytes\`, \`watches\` and its own \`prefixes\``,
   healthcheck: '`url` and `ready`, on success',
@@ -51,7 +52,7 @@ A client has \`kind\`, \`name\`, \`address\`, \`requests\`, \`timeMs\`, \`receiv
   'member remove': member,
   'user list': `an array of objects with \`name\`, \`roles\` and \`permissions\`. ${permissions}`,
   'user add': `\`name\`, \`created\`, \`admin\` and the \`permissions\` given. ${permissions}`,
-  'user remove': `\`name\`, and with \`--read\` or \`--write\` the \`permissions\` revoked. ${permissions}`,
+  'user remove': `\`name\`, and the number of \`leases\` or with \`--read\` or \`--write\` the \`permissions\` revoked. ${permissions}`,
   'user passwd': '`name`',
   'auth enable': '`changed`',
   compact: '`changed`, and the `revision` compacted to',

@@ -24,8 +24,11 @@ const storedFormats = {
   identities: { name: 'identities', introducedIn: { 1: '0.4.0' } },
   /** The checksums and sequence rows that the engine adds in LevelDB. */
   levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
-  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, and below 6 until a prefix has a rule. */
-  rows: { name: 'row', introducedIn: { 2: first, 3: second, 4: '0.3.0', 5: '0.4.0', 6: '0.11.0' } },
+  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, below 6 until a prefix has a rule, and below 7 while no lease has a user. */
+  rows: {
+    name: 'row',
+    introducedIn: { 2: first, 3: second, 4: '0.3.0', 5: '0.4.0', 6: '0.11.0', 7: '0.12.0' },
+  },
   /** Also covers partition logs and their record files, which are not versioned separately. */
   wal: { name: 'WAL', introducedIn: { 1: first, 2: second } },
   /** Earlier releases ignore the file, so it does not raise `min-version`. */
@@ -60,6 +63,10 @@ const storedFormats = {
   backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0', 2: '0.4.0' } },
   /** A bucket in a backup. etcd and earlier releases ignore it, and its absence means no rules. */
   backupRules: { name: 'backup rules', introducedIn: { 1: '0.11.0' } },
+  /** The optional field `user` of a lease in a backup. etcd and earlier releases ignore it, and its absence means no user. */
+  backupLeaseUser: { name: 'backup lease user', introducedIn: { 1: '0.12.0' } },
+  /** The optional field `lease_capacity` in a member row. Earlier releases drop it. Without it, the member's memory limits no user's leases on other members. */
+  leaseCapacity: { name: 'lease capacity', introducedIn: { 1: '0.12.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   /** The optional fields `changed_nothing` and `original_checksum` in an archived command. Without them, it is the whole entry. */

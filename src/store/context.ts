@@ -5,6 +5,7 @@ import type { Clock } from '../base/time/clock.js'
 import type { RaftNode } from '../consensus/driver/index.js'
 import type { Engine } from './engine/index.js'
 import type { ReadBudget } from './kv/read-budget.js'
+import type { LeaseShare } from './lease/lease-share.js'
 import type { Members, MemberVersions } from './membership/members.js'
 import type { Proposer } from './proposer.js'
 import type { Headers, ReplicatedState } from './replicated-state.js'
@@ -18,6 +19,7 @@ export interface StoreContext {
   readonly headers: Headers
   readonly proposer: Proposer
   readonly ruleGate: RuleGate
+  readonly leaseShare: LeaseShare
   readonly members: Members
   readonly versions: MemberVersions
   readonly budget: MemoryBudget

@@ -20,6 +20,8 @@ import type { ReplaceableEngine } from './engine/index.js'
 import { ReadBudget } from './kv/read-budget.js'
 import { WriteResponses } from './kv/write-responses.js'
 import { LeaseService } from './lease/lease-service.js'
+import { LeaseShare } from './lease/lease-share.js'
+import { LeaseUserService } from './lease/user-leases.js'
 import { AppliedLog } from './maintenance/applied-log.js'
 import { type CompactionRetention, Compactions } from './maintenance/compaction.js'
 import { type EarlyCompactionOptions, EarlyCompactor } from './maintenance/early-compaction.js'
@@ -251,7 +253,7 @@ function connect(
     'appliedLog' | 'forceOutcome' | 'logEndBeforeForce' | 'isForcedStart'
   >,
 ): ReplicatedStore {
-  const context = contextOf(options, state, node)
+  const context = contextOf(options, state, node, (): number => memoryGuard.leaseCapacity)
   const { headers, members, clock, nextTurn, logger } = context
   const { limits, autoCompaction, indexSaving, release = thisRelease } = options
   state.onResponses((response) => headers.complete(response))
@@ -305,9 +307,16 @@ function connect(
   })
   const indexSaver = indexSaving && new IndexSaver({ ...context, saving: indexSaving })
   const cluster = openCluster(options, context, leases)
-  const publisher = new SelfPublisher({ ...context, release, quota: quotaOf(limits) })
+  const { leaseCapacity } = memoryGuard
+  const publisher = new SelfPublisher({
+    ...context,
+    release,
+    quota: quotaOf(limits),
+    leaseCapacity,
+  })
   const auth = new AuthService({
     ...context,
+    leases: new LeaseUserService(context),
     passwords: options.passwords ?? new BcryptPasswords(storeDefaults.bcryptCost),
     certificatesLogIn: options.certificatesLogIn ?? false,
     tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
@@ -358,7 +367,12 @@ function openGuards(
   return { memoryGuard, earlyCompactor }
 }
 
-function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftNode): StoreContext {
+function contextOf(
+  options: BudgetedOptions,
+  state: ReplicatedState,
+  node: RaftNode,
+  ownCapacity: () => number,
+): StoreContext {
   const { engine, clock, random, nextTurn, staticMembers = [], release = thisRelease } = options
   const { admitsGrowth, budget, logger = silentLogger } = options
   const { maxRequestBytes } = options.limits
@@ -373,6 +387,8 @@ function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftN
   const checker = options.schemaChecker
   state.onRestoring(() => void checker?.freeMemory?.())
   const ruleGate = new RuleGate({ state, node, reads, budget, clock, memberId, checker })
+  const members = new Members({ engine, configuration, staticMembers })
+  const leaseShare = new LeaseShare({ engine, state, members, memberId, ownCapacity })
   return {
     engine,
     state,
@@ -386,12 +402,14 @@ function contextOf(options: BudgetedOptions, state: ReplicatedState, node: RaftN
       reads,
       ruleGate,
       applyTurns: new ApplyTurns({ clock, node, requestBytes: budget.requests.capacity }),
+      leaseShare,
       state,
       maxRequestBytes,
       admitsGrowth,
     }),
     ruleGate,
-    members: new Members({ engine, configuration, staticMembers }),
+    leaseShare,
+    members,
     versions,
     budget,
     reads,

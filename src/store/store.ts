@@ -31,6 +31,8 @@ import type {
   DiffResponse,
   DowngradeRequest,
   DowngradeResponse,
+  GetLeaseUsageRequest,
+  GetLeaseUsageResponse,
   GetPrefixSizesRequest,
   GetPrefixSizesResponse,
   GetSchemaRequest,
@@ -75,6 +77,8 @@ import type {
   ResponseHeader,
   RevisionRequest,
   RevisionResponse,
+  RevokeUserLeasesRequest,
+  RevokeUserLeasesResponse,
   RollbackRequest,
   RollbackResponse,
   SnapshotResponse,
@@ -138,6 +142,7 @@ export interface Auth {
   user(name: string, options: CallerOptions): Promise<AuthUserGetResponse>
   /** Whether a removed user's certificate could log in under this name. The API requires the root role. */
   checkUserName(name: string): CheckUserNameResponse
+  readonly leases: LeaseUsers
   users(options: CallerOptions): Promise<AuthUserListResponse>
   role(name: string, options: CallerOptions): Promise<AuthRoleGetResponse>
   roles(options: CallerOptions): Promise<AuthRoleListResponse>
@@ -301,6 +306,20 @@ export interface StorageStatus {
   readonly alarms: readonly AlarmMember[]
   /** The etcd API version that the cluster is being downgraded to, such as 3.6.0, if any. */
   readonly downgradeTarget: string | undefined
+}
+
+/**
+ * The leases of each user.
+ * @internal
+ */
+export interface LeaseUsers {
+  /** Needs no quorum unless it names a user. Empty unless some lease has a user. */
+  usage(request: GetLeaseUsageRequest, options: CallerOptions): Promise<GetLeaseUsageResponse>
+  /** Revokes some of a user's leases, each in its own entry. Needs the root role. */
+  revoke(
+    request: RevokeUserLeasesRequest,
+    options: CallerOptions,
+  ): Promise<RevokeUserLeasesResponse>
 }
 
 /** This member's estimate of the memory that grows with the data, in bytes. */

@@ -195,6 +195,8 @@ const table: MethodTable = {
     GetClusterStatus: read('users', ['metastore/cluster/status'], { withoutData: true }),
     WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
     CheckUserName: read('root', ['metastore/users/check-name']),
+    RevokeUserLeases: write('root', ['metastore/users/revoke-leases']),
+    GetLeaseUsage: read('users', ['metastore/top/leases'], { cost: 'uncounted' }),
     GetPrefixSizes: read('root', ['metastore/top/prefixes'], {
       cost: 'uncounted',
       withoutQuorum: true,

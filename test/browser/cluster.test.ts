@@ -1,5 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { anonymous } from '../../src/base/caller.js'
 import { metastoreVersion } from '../../src/base/version.js'
 import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
@@ -273,6 +274,31 @@ test('a user sees only leases and elections on readable keys', async () => {
   expect(await queues.allTextContents()).toEqual(['worker'])
   expect(await page.getByRole('meter').count()).toBe(1)
   expect(await page.getByText('secret').count()).toBe(0)
+})
+
+test('leases show their user and its limit, and deleting the user revokes them', async () => {
+  await using served = await serveKeys({}, '--quota-backend-bytes', '64000')
+  const { store } = served.member
+  await turnOnAuth(store)
+  for (const user of ['ann', 'root']) {
+    await store.leaseGrant({ ttl: 600 }, { caller: { ...anonymous, user } })
+  }
+  await using visitor = await visit(browser, `${served.url}/#/leases`)
+  const { page } = visitor
+  const click = (name: string) => page.getByRole('button', { name }).last().click()
+  await page.getByLabel('User').fill('root')
+  await page.getByLabel('Password').fill('secret')
+  await click('Log in')
+  await page.getByText('by ann').waitFor()
+  await page.getByRole('row', { name: 'ann' }).getByText('1 of 100').waitFor()
+  await page.getByRole('link', { name: 'Users' }).click()
+  await click('Edit user ann')
+  await click('Delete user')
+  await page.getByRole('alert').getByText('revokes its 1 lease').waitFor()
+  await click('Delete user')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  const { leases } = await store.leased({ limit: 9, withoutBrokers: true })
+  expect(leases.map(({ user }) => user)).toEqual(['root'])
 })
 
 test('remote access is read-only until editing is enabled', async () => {

@@ -49,6 +49,8 @@ export const errorCatalogue = {
   'member-name-exists': row('FailedPrecondition', 'member name is already in use'),
   'member-runs': row('FailedPrecondition', 'cannot replace a running member'),
   'lease-exists': row('FailedPrecondition', 'etcdserver: lease already exists'),
+  // Not ResourceExhausted: etcd3 resends after that status, and then stops all its requests for 5 s.
+  'too-many-leases': row('FailedPrecondition', 'the user has too many leases'),
   'bad-leader-transferee': row('FailedPrecondition', 'etcdserver: bad leader transferee'),
   'not-capable': row('FailedPrecondition', 'etcdserver: not capable'),
   'learner-refuses': row('FailedPrecondition', 'etcdserver: rpc not supported for learner'),

@@ -52,6 +52,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'member-name-exists': 'final',
   'member-runs': 'final',
   'lease-exists': 'final',
+  'too-many-leases': 'final',
   'bad-leader-transferee': 'final',
   'learner-refuses': 'final',
   'downgrade-under-way': 'final',

@@ -6,8 +6,10 @@ import {
   Activity,
   type ClientActivity,
   type GetClientActivityResponse,
+  type GetLeaseUsageResponse,
   type GetPrefixSizesResponse,
   PrefixSize,
+  type UserLeases,
 } from '../../wire/index.js'
 import { describeKey } from './diff-printing.js'
 import { formatSize } from './printing.js'
@@ -20,31 +22,31 @@ export interface Top {
   /** Undefined if the cluster could not list them, which takes a quorum. */
   readonly quotas: readonly QuotaSummary[] | undefined
   readonly activity: GetClientActivityResponse
+  readonly leases?: GetLeaseUsageResponse | undefined
 }
 
 const columnWidth = 11
 
 /** Returns the tables. Names come last, so that no name can shift or imitate a number. */
 export function linesOfTop(top: Top): string[] {
-  const quotas = quotaLines(top)
-  return [
-    ...sizeLines(top),
-    '',
-    ...quotas,
-    ...(quotas.length > 0 ? [''] : []),
-    ...activityLines(top),
-  ]
+  return [...sizeLines(top), '', ...limitLines(top), ...activityLines(top)]
+}
+
+/** The tables of quotas and leases that are not empty, in up to `height` lines together, each before an empty line. */
+function limitLines(top: Top, height = Number.POSITIVE_INFINITY): string[] {
+  const tables = [quotaLines(top), leaseLines(top)].filter((lines) => lines.length > 0)
+  const each = Math.max(2, Math.floor(height / tables.length))
+  return tables.flatMap((lines) => [...lines.slice(0, each), ''])
 }
 
 /** Fits the tables and any warnings into `height` lines. */
 export function screenOfTop(top: Top, height: number, problem: string | undefined): string[] {
   const notes = [...(problem === undefined ? [] : [problem]), ...missingWarnings(top)]
   const [sizes, clients] = [sizeLines(top), activityLines(top)]
-  const quotas = quotaLines(top).slice(0, Math.max(2, Math.floor(height / 4)))
-  if (quotas.length > 0) quotas.push('')
-  const room = height - notes.length - quotas.length - 1
+  const limits = limitLines(top, height / 4)
+  const room = height - notes.length - limits.length - 1
   const sizeRoom = Math.max(Math.floor(room * 0.4), room - clients.length, 0)
-  return [...notes, ...sizes.slice(0, sizeRoom), '', ...quotas, ...clients].slice(0, height)
+  return [...notes, ...sizes.slice(0, sizeRoom), '', ...limits, ...clients].slice(0, height)
 }
 
 export function missingWarnings({ activity, quotas }: Top): string[] {
@@ -75,6 +77,21 @@ function quotaLines({ quotas = [] }: Top): string[] {
   if (quotas.length === 0) return []
   const rows = quotas.map((each) => row(quotaCells(each), nameOf(each.prefix)))
   return [row(quotaHeadings, 'PREFIX WITH A QUOTA'), ...rows]
+}
+
+function leaseLines({ leases }: Top): string[] {
+  if (leases === undefined || leases.users.length === 0) return []
+  const lineOf = ({ user, leases, limit, isRemoved }: UserLeases) => {
+    const share = limit > 0 ? [limit, `${Math.floor((leases * 100) / limit)}%`] : ['-', '-']
+    const name = `${isRemoved ? 'removed user' : 'user'} ${escapeControls(user)}`
+    return row([leases, ...share], user === '' ? '(no user)' : name)
+  }
+  const more = leases.userCount - leases.users.length
+  return [
+    row(['LEASES', 'LIMIT', 'USED'], 'TAKEN BY'),
+    ...leases.users.map(lineOf),
+    ...(more > 0 ? [row(['', '', ''], `(${more} more)`)] : []),
+  ]
 }
 
 function activityLines({ prefix, activity: { total, clients, windowSeconds } }: Top): string[] {
@@ -124,7 +141,13 @@ function timeOf(micros: number): string {
 }
 
 /** Returns what `--json` prints. */
-export function jsonOfTop({ prefix, sizes, quotas, activity }: Top): Record<string, unknown> {
+export function jsonOfTop({
+  prefix,
+  sizes,
+  quotas,
+  activity,
+  leases,
+}: Top): Record<string, unknown> {
   const sizeFields = ({ keys, bytes, historyVersions, historyBytes } = PrefixSize.create()) => ({
     keys,
     bytes,
@@ -146,6 +169,7 @@ export function jsonOfTop({ prefix, sizes, quotas, activity }: Top): Record<stri
       ...sizeFields(child),
     })),
     ...(quotas?.length && { quotas: quotas.map(quotaJson) }),
+    ...(leases?.userCount && { leaseUserCount: leases.userCount, leaseUsers: leases.users }),
     clients: activity.clients.map(({ kind, name, address, total, prefixes }) => ({
       kind,
       name,

@@ -85,10 +85,14 @@ const user = {
     {
       name: 'remove',
       summary: 'Remove a user, or with --read or --write only that access',
+      details:
+        'Removing a user revokes the leases that it took, which deletes their keys. That also works ' +
+        'after an interruption or `etcdctl user delete`.',
       operands: [userName],
       flags: [
         repeatable(flag('--read <prefix>', 'Revoke what add --read gave; repeatable')),
         repeatable(flag('--write <prefix>', 'Revoke what add --write gave; repeatable')),
+        flag('--only-leases', 'Keep the user and its access, and only revoke its leases'),
         ...changeFlags,
       ],
     },

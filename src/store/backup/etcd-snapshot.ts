@@ -56,7 +56,7 @@ export interface SnapshotOrigin {
  *
  * - `key`: revision (8), `_`, sub-revision (8) and `t` for a tombstone, mapped to an
  * mvccpb.KeyValue
- * - `lease`: ID (8) mapped to a leasepb.Lease
+ * - `lease`: ID (8) mapped to a leasepb.Lease, with a user that etcd ignores
  * - `alarm`: etcdserverpb.AlarmMember keys
  * - `auth`, `authUsers`, `authRoles`: auth status, and authpb.User and authpb.Role by name
  * - `members`: member attributes as JSON
@@ -152,9 +152,11 @@ function mostChanges({ known, revision }: CapturedContents): RowLimits {
   return { rows: known.changes, bytes, keyBytes }
 }
 
-function mostLeases({ leaseCount }: CapturedContents): RowLimits {
+function mostLeases({ leaseCount, leaseUserBytes }: CapturedContents): RowLimits {
   const keyBytes = 8
-  return { rows: leaseCount, bytes: leaseCount * (keyBytes + 3 * longestFieldBytes), keyBytes }
+  const fields = leaseUserBytes === 0 ? 3 : 4
+  const bytes = leaseCount * (keyBytes + fields * longestFieldBytes) + leaseUserBytes
+  return { rows: leaseCount, bytes, keyBytes }
 }
 
 function rowOfChange({ main, sub, isDeletion, keyValue }: Change): BoltRow {
@@ -172,10 +174,11 @@ function encodeRevision(main: number, sub: number, isDeletion = false): Buffer {
   return key
 }
 
-function rowOfLease({ id, ttlSeconds, remainingSeconds = 0 }: Lease): BoltRow {
+function rowOfLease({ id, ttlSeconds, remainingSeconds = 0, user }: Lease): BoltRow {
   const key = Buffer.allocUnsafe(8)
   key.writeBigInt64BE(id)
-  return { key, value: StoredLease.encode({ id, ttl: ttlSeconds, remainingTtl: remainingSeconds }) }
+  const stored = { id, ttl: ttlSeconds, remainingTtl: remainingSeconds, user }
+  return { key, value: StoredLease.encode(stored) }
 }
 
 /** JSON.stringify cannot write 64-bit IDs as numbers. */
@@ -395,9 +398,9 @@ export class EtcdSnapshot implements StateContents {
 
   leases(): AsyncGenerator<Lease[], void> {
     return each(this.#bolt.rows('lease'), ({ value }) => {
-      const { id, ttl, remainingTtl } = readable('lease', () => StoredLease.decode(value))
+      const { id, ttl, remainingTtl, user } = readable('lease', () => StoredLease.decode(value))
       const remainingSeconds = remainingTtl === 0 ? undefined : remainingTtl
-      return { id, ttlSeconds: ttl, remainingSeconds }
+      return { id, ttlSeconds: ttl, remainingSeconds, user: user || undefined }
     })
   }
 

@@ -1,5 +1,5 @@
 import { abortable, type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
-import { anonymous, program } from '../../base/caller.js'
+import { anonymous, type Caller, program } from '../../base/caller.js'
 import { type Codec, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { logBackgroundError } from '../../base/logging/logger.js'
@@ -26,8 +26,8 @@ import {
 import { authorize } from '../auth/catch-up.js'
 import type { StoreContext } from '../context.js'
 import { followLeadership } from '../membership/leadership.js'
-import { singleKey } from '../mvcc/index.js'
-import type { Proposer } from '../proposer.js'
+import { rejectionOfLease, singleKey } from '../mvcc/index.js'
+import { type Proposer, refreshed } from '../proposer.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import type { CallerOptions, CallOptions } from '../store.js'
 import { Confirmations, type ConfirmingNode } from './confirmations.js'
@@ -49,7 +49,15 @@ const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
 export interface LeasesOptions
   extends Pick<
     StoreContext,
-    'state' | 'node' | 'headers' | 'proposer' | 'clock' | 'random' | 'onOwnWrite' | 'logger'
+    | 'state'
+    | 'node'
+    | 'headers'
+    | 'proposer'
+    | 'leaseShare'
+    | 'clock'
+    | 'random'
+    | 'onOwnWrite'
+    | 'logger'
   > {
   readonly leaseClock?: Clock | undefined
   readonly electionTimeoutMs: number
@@ -146,10 +154,36 @@ export class LeaseService {
         id: id === 0n ? randomPositiveId(random) : id,
         ttl: Math.max(ttl, this.#minTtlSeconds),
       })
-      return proposer.propose({ leaseGrant }, options)
+      if (this.#rejectionOfGrant(options.caller) === undefined) {
+        return proposer.propose({ leaseGrant }, options)
+      }
+      return this.#grantIfStale(leaseGrant, options)
     } catch (error) {
       return Promise.reject(error)
     }
+  }
+
+  /** Keeps a leaking client's grants out of the log. Apply checks again, for those in flight. */
+  #rejectionOfGrant({ user, bypassesAuth }: Caller): MetastoreError | undefined {
+    const { state, leaseShare } = this.#parts
+    if (!user || bypassesAuth === true) return undefined
+    return rejectionOfLease(state.keyValues, user, leaseShare.limit)
+  }
+
+  /** This member may be lagging, so it rejects a grant only after catching up. */
+  async #grantIfStale(
+    leaseGrant: LeaseGrantRequest,
+    options: CallerOptions,
+  ): Promise<LeaseGrantResponse> {
+    const { node, state, proposer } = this.#parts
+    await node.readIndex(options)
+    const caller = refreshed(options.caller)
+    state.keyValues.auth.requireToken(caller)
+    // Clients take `lease-exists` to mean that an earlier attempt has succeeded.
+    const exists = state.keyValues.leases.get(leaseGrant.id) !== undefined
+    const rejection = exists ? undefined : this.#rejectionOfGrant(caller)
+    if (rejection !== undefined) throw rejection
+    return proposer.propose({ leaseGrant }, { ...options, caller })
   }
 
   async revoke(
@@ -243,7 +277,7 @@ export class LeaseService {
     if (options.caller.bypassesAuth !== true) await this.#parts.node.readIndex(options)
   }
 
-  /** Leases have no owner, so the user needs permission for every attached key. */
+  /** As in etcd, whoever has permission for every attached key may use a lease. */
   #requireKeysOf(
     leases: readonly bigint[],
     access: 'read' | 'write',

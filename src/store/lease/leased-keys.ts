@@ -42,11 +42,12 @@ export async function readLeased(
     if (wanted !== 0n && lease !== wanted) continue
     const attached = await state.betweenEntries(() => state.readsOf(program).attachedKeys(lease))
     const isOmitted = withoutBrokers && isOfBroker(attached)
-    const visible = isOmitted ? undefined : visibleKeys(state, caller, attached)
-    const keys = visible && matchesFirst(lease, visible, text)
+    const user = visibleUser(state, caller, lease)
+    const visible = isOmitted ? undefined : visibleKeys(state, caller, attached, user)
+    const keys = visible && matchesFirst(lease, user, visible, text)
     if (keys !== undefined && ++count > skip && leases.length < limit) {
       leases.push(
-        LeasedKeys.create({ lease, keys: keys.slice(0, maxKeysOfLease), count: keys.length }),
+        LeasedKeys.create({ lease, keys: keys.slice(0, maxKeysOfLease), count: keys.length, user }),
       )
     }
     for (const name of queuesOf(lease, keys ?? [])) if (queues.size <= limit) queues.add(name)
@@ -64,6 +65,16 @@ export async function readLeased(
   })
 }
 
+/** Empty if the lease has no user, or the caller may not see it. */
+function visibleUser(
+  { keyValues: { auth, leases } }: StoreContext['state'],
+  caller: Caller,
+  lease: bigint,
+): string {
+  const { user = '' } = leases.get(lease) ?? {}
+  return auth.maySeeUser(caller, user) ? user : ''
+}
+
 /**
  * Returns undefined if the lease must be hidden from the caller. Its ID alone is enough to revoke a
  * lease without keys.
@@ -72,16 +83,23 @@ function visibleKeys(
   { keyValues: { auth } }: StoreContext['state'],
   caller: Caller,
   attached: Buffer[],
+  user: string,
 ): Buffer[] | undefined {
   if (auth.mayRead(caller, allKeys)) return attached
   const keys = attached.filter((key) => auth.mayRead(caller, singleKey(toByteString(key))))
-  return keys.length === 0 ? undefined : keys
+  return keys.length === 0 && user === '' ? undefined : keys
 }
 
-/** Returns undefined if neither the ID nor a key contains `text`, which is in lower case. */
-function matchesFirst(lease: bigint, keys: Buffer[], text: string): Buffer[] | undefined {
+/** Returns undefined if neither the ID, the user nor a key contains `text`, which is in lower case. */
+function matchesFirst(
+  lease: bigint,
+  user: string,
+  keys: Buffer[],
+  text: string,
+): Buffer[] | undefined {
   if (text === '' || toHexId(BigInt.asUintN(64, lease)).padStart(16, '0').includes(text))
     return keys
+  if (user.toLowerCase().includes(text)) return keys
   const { matching, others = [] } = Object.groupBy(keys, (key) =>
     key.toString().toLowerCase().includes(text) ? 'matching' : 'others',
   )

@@ -6,6 +6,7 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { logBackgroundError } from '../../base/logging/logger.js'
 import { AlarmAction, AlarmRequest, AlarmType } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
+import { footprintOfLease } from '../mvcc/index.js'
 import type { MemoryStatus } from '../store.js'
 import { budgetOf, type MemoryLimits, needsCompaction } from './data-limit.js'
 import { isMemoryAlarm, memoryAlarmId, ownerOf } from './memory-alarms.js'
@@ -78,6 +79,11 @@ export class MemoryGuard {
 
   get budgetBytes(): number {
     return budgetOf(this.#parts.state.keyValues.footprint, this.#limits)
+  }
+
+  /** The number of leases that would raise the alarm in an otherwise empty store. */
+  get leaseCapacity(): number {
+    return Math.floor(budgetOf(footprintOfLease, this.#limits) / footprintOfLease.totalBytes)
   }
 
   status(): MemoryStatus {

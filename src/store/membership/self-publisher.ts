@@ -20,12 +20,14 @@ export interface SelfPublisherParts
   readonly release: Release
   /** The storage quota that this member was started with. */
   readonly quota: Pick<SetQuota, 'bytes' | 'alarmStays'>
+  /** The number of leases that would fill this member's memory for data. Infinity if unknown. */
+  readonly leaseCapacity: number
 }
 
 /** Describes the member's data directory. It is called once the member has reached a leader. */
 export type DescribeDirectory = () => Omit<BootstrapRecord, 'memberId'>
 
-/** Publishes this member's name, URLs, versions, data directory and configured storage quota to the cluster. */
+/** Publishes this member's name, URLs, versions, data directory, room for leases and storage quota to the cluster. */
 export class SelfPublisher {
   readonly #parts: SelfPublisherParts
   readonly #stop = new CancelSource()
@@ -67,7 +69,7 @@ export class SelfPublisher {
     { id: memberId, name, peerUrls, clientUrls }: MemberAttributes,
     directory: ReturnType<DescribeDirectory> | undefined,
   ): PublishMember[] {
-    const { engine, release } = this.#parts
+    const { engine, release, leaseCapacity } = this.#parts
     const { version, apiVersion } = release
     const known = recordedMember(engine, memberId)
     const attributes = { memberId, name, clientUrls: [...clientUrls], version, apiVersion }
@@ -77,6 +79,7 @@ export class SelfPublisher {
       ...known,
       ...attributes,
       directoryId: directory?.directoryId,
+      leaseCapacity: Number.isFinite(leaseCapacity) ? leaseCapacity : undefined,
     })
     const isKnown = known && PublishMember.encode(self).equals(PublishMember.encode(known))
     const needsBootstrap = directory !== undefined && recordedBootstrap(engine) === undefined

@@ -6,7 +6,6 @@ import { withRangesOf } from './revision-info/info-table.js'
 import { readRows } from './rows/row-reader.js'
 import * as rows from './rows/rows.js'
 import { TableCensus, type TableSizes } from './rows/table-census.js'
-import { hasHadRules } from './rules/rule-rows.js'
 import { decodeRows, RowEncoder } from './snapshot.js'
 import type { Pause } from './steps.js'
 
@@ -37,9 +36,9 @@ export async function encodeApplyState(
   pause: Pause,
 ): Promise<Buffer> {
   const census = new TableCensus(sizes)
-  // Releases without rules can read the result, unless the store has had any.
-  const { withRules, withGlitches } = rows.rowFormats
-  const parts: Buffer[] = [Buffer.of(hasHadRules(view) ? withRules : withGlitches)]
+  // Earlier releases can read the result, unless the store has rows that they cannot.
+  const format = Math.max(rows.rowFormats.withGlitches, view.get(rows.metaRow)?.[0] ?? 0)
+  const parts: Buffer[] = [Buffer.of(format)]
   const encoder = new RowEncoder()
   const endChunk = () => parts.push(deflateChunk(encoder.take()))
   for (const key of singleRows) {

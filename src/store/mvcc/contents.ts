@@ -16,7 +16,7 @@ import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally, liveRows, storedChange } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
-import { rulesVersion } from './release.js'
+import { chargesVersion, rulesVersion } from './release.js'
 import { readAllInfo } from './revision-info/captured-info.js'
 import { RestoredInfo } from './revision-info/restored-info.js'
 import type { UncertainTimes } from './revision-info/uncertain-times.js'
@@ -100,6 +100,8 @@ export interface CapturedContents extends StateContents {
   /** Upper bounds on the changes it contains. */
   readonly known: KnownChanges
   readonly leaseCount: number
+  /** The size of the user names in all leases. */
+  readonly leaseUserBytes: number
   revisionInfos(): AsyncIterable<readonly RevisionInfo[]>
   /** The last change of each key that exists, in key order. Reads no history. */
   liveChanges(): Iterable<Change>
@@ -116,6 +118,7 @@ interface LogPosition {
 
 interface Tables {
   readonly leaseCount: number
+  readonly leaseUserBytes: number
   readonly alarms: readonly Alarm[]
   readonly auth: AuthTable
   readonly rules: readonly Rule[]
@@ -131,7 +134,7 @@ interface Tables {
 export function captureContents(
   reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { leaseCount, alarms, auth, rules, isReserved, infoSizes, uncertain }: Tables,
+  { leaseCount, leaseUserBytes, alarms, auth, rules, isReserved, infoSizes, uncertain }: Tables,
   pause: Pause,
 ): CapturedContents {
   const { index } = reader
@@ -148,6 +151,7 @@ export function captureContents(
     compactedRevision,
     known: index.known,
     leaseCount,
+    leaseUserBytes,
     alarms,
     auth: withRemovedNames(auth.contents, view),
     rules: savedRules,
@@ -276,9 +280,11 @@ async function* restoredRows(
     await infos.add(changes)
   }
   let size = 0
+  let hasLeaseUsers = false
   for await (const leases of contents.leases()) {
     size += leases.length
     for (const lease of leases) {
+      hasLeaseUsers ||= lease.user !== undefined
       const value = encodeLease(lease)
       stage.set(leaseRow(lease.id), value)
       if (meter.fills(value.length)) yield takeBatch()
@@ -304,9 +310,18 @@ async function* restoredRows(
     // No approval could hold for a prefix that has changed in the future.
     stageRule(stage, { ...rule, changedRevision: Math.min(rule.changedRevision, revision) })
   }
-  const hasRules = contents.rules.length > 0
-  if (hasRules) stage.set(requiredVersionRow, Buffer.from(rulesVersion))
+  const needs = needsOf(contents, hasLeaseUsers)
+  if (needs !== undefined) stage.set(requiredVersionRow, Buffer.from(needs.version))
   const meta = { appliedIndex: index, appliedTerm: term, revision, compactedRevision }
-  stage.set(metaRow, encodeMeta(meta, hasRules ? rowFormats.withRules : infos.rowFormat))
+  stage.set(metaRow, encodeMeta(meta, needs?.rowFormat ?? infos.rowFormat))
   yield takeBatch()
+}
+
+/** The release and the row format that restored leases and rules need, if any. */
+function needsOf(
+  { rules }: StateContents,
+  hasLeaseUsers: boolean,
+): { readonly version: string; readonly rowFormat: number } | undefined {
+  if (hasLeaseUsers) return { version: chargesVersion, rowFormat: rowFormats.withLeaseUsers }
+  return rules.length > 0 ? { version: rulesVersion, rowFormat: rowFormats.withRules } : undefined
 }

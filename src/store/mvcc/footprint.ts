@@ -24,6 +24,15 @@ export interface Footprint {
   readonly historyChanges: number
 }
 
+/** A lease without keys. */
+export const footprintOfLease: Footprint = {
+  totalBytes: leaseBytes,
+  historyBytes: 0,
+  heapBytes: leaseBytes,
+  indexBytes: 0,
+  historyChanges: 0,
+}
+
 /**
  * Takes O(log n). Deletions at the compacted revision do not count, although they stay until the
  * next compaction: while writes are rejected, there may be no later revision to compact.

@@ -6,6 +6,7 @@ export { permissionsForRange, type RequiredPermission } from './auth/required-pe
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
 export { costOf, kindOf, leasesChangedBy, specOf, thisRelease } from './commands/command-rules.js'
 export type { CommandKind, CommandResponse } from './commands/command-spec.js'
+export { hasLeaseLimit, rejectionOfLease } from './commands/lease-limit.js'
 export type { ApplyOutcome, Compaction } from './commands/outcome.js'
 export {
   type CapturedContents,
@@ -14,7 +15,7 @@ export {
   restoreContents,
   type StateContents,
 } from './contents.js'
-export type { Footprint } from './footprint.js'
+export { type Footprint, footprintOfLease } from './footprint.js'
 export type { StateHash } from './hash.js'
 export { keepOnlyChanges } from './keep-in-place.js'
 export { type KeyRange, KeySet, keysOf, singleKey } from './key-set.js'
@@ -64,7 +65,7 @@ export {
 export { planWrite, type WritePlan } from './rules/write-plan.js'
 export type { IndexFolder } from './saved-index.js'
 export { encodeRows, type ReceivedState } from './snapshot.js'
-export type { Usage } from './space.js'
+export { leaseBytes, type Usage } from './space.js'
 export type { Pause } from './steps.js'
 export {
   type StoredVersions,

@@ -135,6 +135,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   /** Leases, alarms and rules at the last commit, for backups. Their tables include uncommitted changes. */
   #committedTables!: {
     readonly leaseCount: number
+    readonly leaseUserBytes: number
     readonly alarms: readonly Alarm[]
     readonly rules: readonly Rule[]
   }
@@ -223,10 +224,10 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     this.#onRequiredVersion?.(requiredVersion)
     this.#committed = { ...applied, gaps }
     this.rules.replace(rules)
-    this.#committedTables = { leaseCount: leases.length, alarms, rules: this.rules.all }
     this.alarms.replace(alarms)
     this.leases.replace(leases)
     this.auth.replace(auth)
+    this.#commitTables()
   }
 
   get revision(): number {
@@ -304,8 +305,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     const { staged, gaps } = this.#applier
     if (staged.appliedIndex === this.#committed.appliedIndex) return
     this.#infos.commit(this.#stage)
-    const format = this.rules.hasHadRules ? rowFormats.withRules : this.#infos.rowFormat
-    this.#stage.set(metaRow, encodeMeta(staged, format))
+    this.#stage.set(metaRow, encodeMeta(staged, this.#rowFormat))
     const { quota } = staged
     if (quota !== this.#committed.quota) {
       if (quota.bytes > 0) this.#stage.set(quotaRow, SetQuota.encode(quota))
@@ -314,11 +314,21 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     this.#stage.commit(staged.appliedIndex)
     this.#committed = { ...staged, gaps }
     this.#reservation.committed()
+    this.#commitTables()
+  }
+
+  #commitTables(): void {
     this.#committedTables = {
       leaseCount: this.leases.size,
+      leaseUserBytes: this.leases.userBytes,
       alarms: this.alarms.all,
       rules: this.rules.all,
     }
+  }
+
+  get #rowFormat(): number {
+    if (this.leases.userBytes > 0) return rowFormats.withLeaseUsers
+    return this.rules.hasHadRules ? rowFormats.withRules : this.#infos.rowFormat
   }
 
   /**
@@ -368,6 +378,10 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   /** The keys attached to a lease, in order. */
   attachedKeys(lease: bigint): Buffer[] {
     return this.#index.attached.of(lease)
+  }
+
+  attachedKeyCount(lease: bigint): number {
+    return this.#index.attached.countOf(lease)
   }
 
   /** The revision of the key's last put or deletion up to `revision`, or 0 if unknown. */

@@ -6,10 +6,11 @@ import { keepsLimit } from '../mvcc/rules/change-rule.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type ApplyCost, flagLimits } from './apply-cost.js'
 import { type Disk, storageErrorOf } from './disk-space.js'
+import { flagLeaseUser, type LeaseUserParts } from './lease-user.js'
 import { flagReservedPrefix } from './reserved-prefix.js'
 import { skippedReadOf } from './skipped-revisions.js'
 
-export interface ProposalCheckParts extends Disk {
+export interface ProposalCheckParts extends Disk, LeaseUserParts {
   readonly versions: Pick<MemberVersions, 'rejectionOf' | 'isRequired' | 'canRequire'>
   readonly state: Pick<ReplicatedState, 'keyValues'>
 }
@@ -27,6 +28,7 @@ export function checkProposal(
   if (storageError !== undefined) return storageError
   // The flags raise the required version, so they come before the version check.
   flagReservedPrefix(parts.state.keyValues, command)
+  flagLeaseUser(parts, command)
   flagLimits(parts.versions, command, cost)
   const ruleChange = command.changeRule?.request
   if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)

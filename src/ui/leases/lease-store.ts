@@ -10,6 +10,8 @@ export interface Lease {
   /** The first few attached keys. */
   readonly keys: readonly Bytes[]
   readonly keyCount: number
+  /** Undefined if the lease has no user, or the viewer may not see it. */
+  readonly user: string | undefined
 }
 
 /** The keys of a lock, an election or a service, oldest first. */
@@ -43,6 +45,7 @@ interface LeasedKeys {
   readonly lease: string
   readonly keys?: readonly string[]
   readonly count?: string
+  readonly user?: string
 }
 
 export interface LeasedResponse {
@@ -53,7 +56,7 @@ export interface LeasedResponse {
 }
 
 export interface LeaseQuery {
-  /** Part of a key or of a hexadecimal ID. */
+  /** Part of a key, a user name or a hexadecimal ID. */
   readonly text: string
   /** Selects one lease. */
   readonly lease: string | undefined
@@ -80,7 +83,7 @@ export async function readLeases(server: Server, query: LeaseQuery): Promise<Lea
 
 /** Returns undefined if the lease has expired. */
 async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | undefined> {
-  const { lease: id, keys = [], count = '0' } = listed
+  const { lease: id, keys = [], count = '0', user } = listed
   const response = await server.call<{ TTL?: string; grantedTTL?: string }>('lease/timetolive', {
     ID: id,
   })
@@ -92,6 +95,7 @@ async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | un
     remainingSeconds: seconds,
     keys: keys.map(fromBase64),
     keyCount: Number(count),
+    user,
   }
 }
 
@@ -119,4 +123,55 @@ function placeOf({ key, value, lease = '0' }: KeyValue): Place {
 
 export async function revokeLease(server: Server, id: string): Promise<void> {
   await server.call('lease/revoke', { ID: id })
+}
+
+export interface UserLeases {
+  /** Empty for the leases that have no user. */
+  readonly user: string
+  readonly leases: number
+  /** 0 means unlimited. */
+  readonly limit: number
+  readonly isRemoved: boolean
+}
+
+interface UsageResponse {
+  readonly users?: readonly {
+    readonly user?: string
+    readonly leases?: string
+    readonly limit?: string
+    readonly is_removed?: boolean
+  }[]
+  readonly user_count?: string
+}
+
+/** Returns the users with the most leases, and the number of others. */
+export async function readLeaseUsage(
+  server: Server,
+): Promise<{ readonly users: readonly UserLeases[]; readonly others: number }> {
+  const { users = [], user_count = '0' } = await server.call<UsageResponse>('metastore/top/leases')
+  return {
+    users: users.map(({ user = '', leases = '0', limit = '0', is_removed = false }) => ({
+      user,
+      leases: Number(leases),
+      limit: Number(limit),
+      isRemoved: is_removed,
+    })),
+    others: Number(user_count) - users.length,
+  }
+}
+
+export async function countLeasesOf(server: Server, user: string): Promise<number> {
+  const { users = [] } = await server.call<UsageResponse>('metastore/top/leases', { user })
+  return Number(users[0]?.leases ?? 0)
+}
+
+/** Revokes the leases that a user has now. It ends even if the user keeps taking more. */
+export async function revokeLeasesOf(server: Server, user: string): Promise<void> {
+  for (let left = await countLeasesOf(server, user); left > 0;) {
+    const { revoked = '0', remaining = '0' } = await server.call<{
+      revoked?: string
+      remaining?: string
+    }>('metastore/users/revoke-leases', { user })
+    left = Math.min(left - Number(revoked), Number(remaining))
+  }
 }

@@ -8,6 +8,7 @@ import { linkToKey } from '../base/route.js'
 import { usePolled } from '../base/use-polled.js'
 import { linkedLeaseId } from './lease-link.js'
 import { type Lease, type LeaseQuery, pageSize, readLeases, revokeLease } from './lease-store.js'
+import { LeaseUsers } from './lease-users.js'
 import { Queues } from './queues.js'
 
 const readIntervalMs = 3000
@@ -28,7 +29,7 @@ export function LeasesPage({ linked }: { readonly linked: string | undefined }) 
             <Icon name="search" />
             <input
               type="search"
-              placeholder="Search by key or lease ID…"
+              placeholder="Search by key, user or lease ID…"
               aria-label="Search leases"
               spellcheck={false}
               autocapitalize="off"
@@ -41,6 +42,7 @@ export function LeasesPage({ linked }: { readonly linked: string | undefined }) 
           <a href="#/leases">All leases</a>
         )}
       </header>
+      {lease === undefined && text === '' && <LeaseUsers />}
       <FoundLeases key={`${lease} ${text}`} text={lease === undefined ? text : ''} lease={lease} />
     </>
   )
@@ -115,7 +117,7 @@ function Pages({ skip, count, onMove }: PagesProps) {
 /** Shows the TTL as it was read. A countdown would reach zero while the client renews the lease. */
 function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): void }) {
   const { server, mayEdit, tell, confirm } = useSurroundings()
-  const { id, keys, keyCount, grantedSeconds, remainingSeconds } = lease
+  const { id, user, keys, keyCount, grantedSeconds, remainingSeconds } = lease
   const revoke = async () => {
     const isConfirmed = await confirm({
       title: `Revoke lease ${formatId(id)}?`,
@@ -140,6 +142,7 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): vo
         value={remainingSeconds}
         aria-label={`Remaining TTL of lease ${formatId(id)}`}
       />
+      {user !== undefined && <span class="quiet user">{`by ${user}`}</span>}
       <span class="quiet mono">{formatId(id)}</span>
       {mayEdit && (
         <button type="button" class="danger" onClick={revoke}>

@@ -1,5 +1,6 @@
 import type { Bytes } from '../base/bytes.js'
 import { linkToKey } from '../base/route.js'
+import { LeaseUsers } from '../leases/lease-users.js'
 import { Clients } from './clients.js'
 import { Prefixes, shownPrefix } from './prefixes.js'
 import { Quotas } from './quotas.js'
@@ -14,6 +15,7 @@ export function Top({ prefix = '' }: { readonly prefix: Bytes | undefined }) {
       </header>
       <Prefixes prefix={prefix} />
       <Quotas prefix={prefix} />
+      {prefix === '' && <LeaseUsers />}
       <Clients prefix={prefix} />
     </>
   )

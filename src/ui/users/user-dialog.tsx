@@ -1,8 +1,11 @@
 import { useRef, useState } from 'preact/hooks'
+import { shellWord } from '../../base/encoding/quoting.js'
 import type { Question } from '../base/confirmation.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
+import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
+import { countLeasesOf, revokeLeasesOf } from '../leases/lease-store.js'
 import { checkUserName, type User } from './user-store.js'
 
 export interface ChangingProps {
@@ -15,6 +18,8 @@ export interface ChangingProps {
 interface DeferredRequest {
   readonly subject: object
   build(server: Server): Promise<object>
+  /** Runs after the request has succeeded. */
+  finish?(server: Server): Promise<void>
 }
 
 /** Sends auth changes and tracks the latest outcome. */
@@ -37,6 +42,7 @@ export function useChange(onChanged: () => void) {
       if (asked !== undefined && !(await confirm(asked))) return false
       const body = typeof request.build === 'function' ? await request.build(server) : request
       await server.call(`auth/${path}`, body).finally(onChanged)
+      if (typeof request.finish === 'function') await request.finish(server)
       setOutcome({ text: done, failed: false })
       return true
     } catch (error) {
@@ -125,15 +131,44 @@ export function UserDialog({
       <DialogEnd
         title="Delete user"
         run={() =>
-          change('user/delete', { name }, `Deleted ${name}.`, {
-            title: `Delete user ${name}?`,
-            consequence: `Clients that log in as ${name} lose all access. This cannot be undone.`,
-            action: 'Delete user',
-          })
+          change('user/delete', deletionOf(name), `Deleted ${name}.`, (server) =>
+            deletionQuestion(server, name),
+          )
         }
       />
     </Dialog>
   )
+}
+
+/** The user goes first, so that it can take no more leases. An administrator cannot continue without itself. */
+function deletionOf(name: string): DeferredRequest {
+  return {
+    subject: { name },
+    async build(server) {
+      // While authentication is enabled, the server rejects deleting root.
+      if (server.user === name && name !== 'root') await revokeLeasesOf(server, name)
+      return { name }
+    },
+    async finish(server) {
+      if (server.user === name) return
+      await revokeLeasesOf(server, name).catch((cause: Error) => {
+        const remedy = `metastore user remove ${shellWord(name)}`
+        throw new Error(
+          `${name} is deleted, but may still have leases (${cause.message}). Run ${remedy}`,
+        )
+      })
+    },
+  }
+}
+
+async function deletionQuestion(server: Server, name: string): Promise<Question> {
+  const count = await countLeasesOf(server, name)
+  const leases = `This revokes its ${formatCounted(count, 'lease')} and deletes the attached keys. `
+  return {
+    title: `Delete user ${name}?`,
+    consequence: `Clients that log in as ${name} lose all access. ${count > 0 ? leases : ''}This cannot be undone.`,
+    action: 'Delete user',
+  }
 }
 
 async function reuseQuestion(server: Server, name: string): Promise<Question | undefined> {

@@ -6,10 +6,14 @@ import {
   GetClientActivityResponse,
   GetClusterStatusRequest,
   GetClusterStatusResponse,
+  GetLeaseUsageRequest,
+  GetLeaseUsageResponse,
   GetPrefixSizesRequest,
   GetPrefixSizesResponse,
   GetRaftStatusRequest,
   GetRaftStatusResponse,
+  RevokeUserLeasesRequest,
+  RevokeUserLeasesResponse,
   WhoAmIRequest,
   WhoAmIResponse,
 } from '../index.js'
@@ -56,6 +60,20 @@ export const checkUserNameMethod = {
   response: CheckUserNameResponse,
 } as const
 
+export const getLeaseUsageMethod = {
+  path: '/metastore.v1.Admin/GetLeaseUsage',
+  kind: 'unary',
+  request: GetLeaseUsageRequest,
+  response: GetLeaseUsageResponse,
+} as const
+
+export const revokeUserLeasesMethod = {
+  path: '/metastore.v1.Admin/RevokeUserLeases',
+  kind: 'unary',
+  request: RevokeUserLeasesRequest,
+  response: RevokeUserLeasesResponse,
+} as const
+
 export const AdminService = {
   getRaftStatus: getRaftStatusMethod,
   getClusterStatus: getClusterStatusMethod,
@@ -63,4 +81,6 @@ export const AdminService = {
   getClientActivity: getClientActivityMethod,
   whoAmI: whoAmIMethod,
   checkUserName: checkUserNameMethod,
+  getLeaseUsage: getLeaseUsageMethod,
+  revokeUserLeases: revokeUserLeasesMethod,
 } as const

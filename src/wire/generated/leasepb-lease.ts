@@ -7,6 +7,7 @@ export interface Lease {
   id: bigint
   ttl: number
   remainingTtl: number
+  user: string | undefined
 }
 
 export const Lease: MessageCodec<Lease> = {
@@ -15,6 +16,7 @@ export const Lease: MessageCodec<Lease> = {
     id: init.id ?? 0n,
     ttl: init.ttl ?? 0,
     remainingTtl: init.remainingTtl ?? 0,
+    user: init.user,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -30,6 +32,7 @@ function readLease(reader: Reader): Lease {
   let id = 0n
   let ttl = 0
   let remainingTtl = 0
+  let user: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -42,6 +45,9 @@ function readLease(reader: Reader): Lease {
       case 24:
         remainingTtl = reader.int64()
         break
+      case 8002:
+        user = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -50,10 +56,12 @@ function readLease(reader: Reader): Lease {
     id,
     ttl,
     remainingTtl,
+    user,
   }
 }
 
 function writeLease(message: Lease, writer: Writer): void {
+  if (message.user !== undefined) writer.string(8002, message.user)
   if (message.remainingTtl !== 0) writer.int64(24, message.remainingTtl)
   if (message.ttl !== 0) writer.int64(16, message.ttl)
   if (message.id !== 0n) writer.id(8, message.id)

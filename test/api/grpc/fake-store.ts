@@ -17,6 +17,7 @@ import {
   DeleteRangeResponse,
   DiffResponse,
   DowngradeResponse,
+  GetLeaseUsageResponse,
   type GetPrefixSizesRequest,
   GetPrefixSizesResponse,
   HashKVResponse,
@@ -38,6 +39,7 @@ import {
   ResolveTimeResponse,
   ResponseHeader,
   RevisionResponse,
+  RevokeUserLeasesResponse,
   RollbackResponse,
   SnapshotResponse,
   TxnResponse,
@@ -90,6 +92,17 @@ export class FakeStore implements Store {
       this.#answer('auth.authenticate', request, options, AuthenticateResponse.create({ header })),
     status: () => AuthStatusResponse.create({ header }),
     checkUserName: () => CheckUserNameResponse.create({}),
+    leases: {
+      usage: (request, options) =>
+        this.#answer('auth.leases.usage', request, options, GetLeaseUsageResponse.create()),
+      revoke: (request, options) =>
+        this.#answer(
+          'auth.leases.revoke',
+          request,
+          options,
+          RevokeUserLeasesResponse.create({ header }),
+        ),
+    },
     whoAmI: () => WhoAmIResponse.create({}),
     user: (name, options) =>
       this.#answer('auth.user', { name }, options, AuthUserGetResponse.create({ header })),

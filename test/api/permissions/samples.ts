@@ -93,6 +93,8 @@ const table: Record<string, Record<string, Sample>> = {
     GetClusterStatus: ['removed', {}],
     WhoAmI: ['anonymous', {}],
     CheckUserName: ['root', {}],
+    RevokeUserLeases: ['root', { user: 'nobody' }],
+    GetLeaseUsage: ['removed', {}],
     GetPrefixSizes: ['root', {}],
     GetClientActivity: ['root', {}],
   },

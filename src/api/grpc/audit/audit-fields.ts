@@ -65,6 +65,7 @@ interface Response {
   readonly leader?: LeaderKey
   readonly member?: { readonly id: bigint }
   readonly deleted?: number
+  readonly revoked?: number
   readonly restored?: number
   readonly recreated?: number
   readonly skipped?: number
@@ -111,6 +112,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     targetRevision: request.targetRevision || request.revision || undefined,
     succeeded: response.succeeded,
     deleted: response.deleted,
+    revoked: response.revoked,
     restored: response.restored,
     recreated: response.recreated,
     skipped: response.skipped,

@@ -52,6 +52,12 @@ export function adminRoutes(options: AdminOptions): Route[] {
     storeRoute(AdminService.getPrefixSizes, (request, call) =>
       options.store.prefixSizes(request, call),
     ),
+    storeRoute(AdminService.getLeaseUsage, (request, call) =>
+      options.store.auth.leases.usage(request, call),
+    ),
+    storeRoute(AdminService.revokeUserLeases, (request, call) =>
+      options.store.auth.leases.revoke(request, call),
+    ),
     storeRoute(AdminService.whoAmI, (_request, call) => options.store.auth.whoAmI(call)),
     unary(AdminService.checkUserName, ({ name }) => options.store.auth.checkUserName(name)),
   ]

@@ -7,7 +7,7 @@ import { connectStore, extraCredentials, type RemoteStore } from '../../../clien
 import { AdminService, AuthService } from '../../../wire/generated/services.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
-import { formatTable, printProblem } from '../../output/printing.js'
+import { counted, formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -23,6 +23,7 @@ import { grantRootRole, isAuthEnabled, root } from './auth-command.js'
 import { ignoring } from './ignoring.js'
 import { readNewPassword } from './new-password.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
+import { countLeases, revokeLeases } from './user-leases.js'
 
 const asRead = { repeatable: true }
 const parallelReads = 32
@@ -152,26 +153,68 @@ export function removeUser(
   process: CommandProcess,
 ): Promise<void> {
   const [name = ''] = command.operands
-  if (name === root) throw configurationError('user remove: root cannot be removed or restricted')
-  const [role, revoked] = [ownRole(name), permissionsOf(command.flags)]
+  const onlyLeases = command.flags['only-leases']
+  const revoked = permissionsOf(command.flags)
+  if (onlyLeases && revoked.length > 0) {
+    throw configurationError('user remove: --only-leases cannot be combined with --read or --write')
+  }
+  if (name === root && !onlyLeases) {
+    throw configurationError('user remove: root cannot be removed or restricted')
+  }
   return withStore(command, process, async (store) => {
+    if (revoked.length === 0) return removeWithLeases(store, command, process)
     await requireUser(store, name)
-    const held = await readRole(store, role)
+    const held = await readRole(store, ownRole(name))
     const [sharer] = held === undefined ? [] : await sharersOf(store, name)
-    if (revoked.length > 0) {
-      if (sharer !== undefined) throw sharedRoleError(name, sharer)
-      return revoke(store, held ?? [], command, process)
-    }
-    const fields = { name }
-    if (command.flags['dry-run']) {
-      return printPreview({ action: `remove user ${quote(name)}`, fields }, command, process)
-    }
-    if (sharer !== undefined) {
-      printProblem(process.stderr, `keeping role ${quote(role)}, which ${quote(sharer)} also has`)
-    } else if (held !== undefined) await store.call(AuthService.roleDelete, { role })
-    await store.call(AuthService.userDelete, { name })
-    await printResult([`Removed user ${quote(name)}`], fields, command, process)
+    if (sharer !== undefined) throw sharedRoleError(name, sharer)
+    return revoke(store, held ?? [], command, process)
   })
+}
+
+async function removeWithLeases(
+  store: RemoteStore,
+  command: Subcommand<'user remove'>,
+  process: CommandProcess,
+): Promise<void> {
+  const [name = ''] = command.operands
+  const exists = (await readRoles(store, name)) !== undefined
+  const count = await countLeases(store, name)
+  if (!exists && count === 0) throw missingUserError(name)
+  const deletes = exists && !command.flags['only-leases']
+  const user = `user ${quote(name)}`
+  if (command.flags['dry-run']) {
+    const revocation = `revoke ${counted(count, 'lease')}`
+    const also = count > 0 ? ` and ${revocation}` : ''
+    const action = deletes ? `remove ${user}${also}` : `${revocation} of ${user}`
+    return printPreview({ action, fields: { name, leases: count } }, command, process)
+  }
+  // The user goes first, so that it can take no more. An administrator cannot continue without itself.
+  const isSelf = deletes && (await ownName(store)) === name
+  if (deletes && !isSelf) await deleteUser(store, name, process)
+  const leases = await revokeLeases(store, name)
+  if (isSelf) await deleteUser(store, name, process)
+  const also = leases > 0 ? ` and revoked ${counted(leases, 'lease')}` : ''
+  const line = deletes ? `Removed ${user}${also}` : `Revoked ${counted(leases, 'lease')} of ${user}`
+  await printResult([line], { name, leases }, command, process)
+}
+
+async function deleteUser(
+  store: RemoteStore,
+  name: string,
+  process: CommandProcess,
+): Promise<void> {
+  const role = ownRole(name)
+  const held = await readRole(store, role)
+  const [sharer] = held === undefined ? [] : await sharersOf(store, name)
+  if (sharer !== undefined) {
+    printProblem(process.stderr, `keeping role ${quote(role)}, which ${quote(sharer)} also has`)
+  } else if (held !== undefined) await store.call(AuthService.roleDelete, { role })
+  await store.call(AuthService.userDelete, { name })
+}
+
+/** Returns undefined for etcd. */
+async function ownName(store: RemoteStore): Promise<string | undefined> {
+  return (await store.call(AdminService.whoAmI, {}, asRead).catch(ignoring('unimplemented')))?.user
 }
 
 /** Revokes what it can before it reports a permission that the user does not have. */
@@ -274,8 +317,11 @@ function sharedRoleError(user: string, sharer: string): Error {
 }
 
 async function requireUser(store: RemoteStore, name: string): Promise<void> {
-  if ((await readRoles(store, name)) !== undefined) return
-  throw new Error(`user ${quote(name)} does not exist; see \`metastore user list\``)
+  if ((await readRoles(store, name)) === undefined) throw missingUserError(name)
+}
+
+function missingUserError(name: string): Error {
+  return new Error(`user ${quote(name)} does not exist; see \`metastore user list\``)
 }
 
 async function readUsers(store: RemoteStore) {

@@ -27,6 +27,7 @@ import {
 import { countOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
+import { ignoring } from '../admin/ignoring.js'
 import { stopSignal, withStore } from '../shared/client-flags.js'
 
 const refreshMs = 2000
@@ -136,13 +137,22 @@ async function readTop(
     }
     return sizes
   }
+  // Leases belong to no prefix. Releases before 0.12.0 cannot list them.
+  const readLeases = async () => {
+    const { prefix, limit } = query.sizes
+    if (prefix.length > 0) return undefined
+    return store
+      .call(AdminService.getLeaseUsage, { limit }, options)
+      .catch(ignoring('unimplemented'))
+  }
   try {
-    const [sizes, quotas, activity] = await Promise.all([
+    const [sizes, quotas, activity, leases] = await Promise.all([
       known?.sizes ?? readSizes(),
       known ? known.quotas : readQuotas(store, query.sizes.prefix, signal),
       store.call(AdminService.getClientActivity, query.activity, options),
+      readLeases(),
     ])
-    return { prefix: query.sizes.prefix, sizes, quotas, activity }
+    return { prefix: query.sizes.prefix, sizes, quotas, activity, leases }
   } catch (error) {
     if (!hasCode(error, 'unimplemented')) throw error
     const message = 'the server does not support top: it requires metastore, not etcd'

@@ -233,6 +233,12 @@ export class AuthTable {
     return granted !== undefined && (granted.isRoot || granted.readable.covers(keys))
   }
 
+  /** Whether the caller may learn what this user holds. Like {@link mayRead}, it does not check the token. */
+  maySeeUser({ user, bypassesAuth }: Caller, name: string): boolean {
+    if (!this.#enabled || bypassesAuth === true || this.hasRole(user, root)) return true
+    return user === name && this.#users.has(name)
+  }
+
   /** @throws MetastoreError if the caller presented an invalid or stale token */
   requireToken({ tokenError, authRevision = this.#revision }: Caller): void {
     if (!this.#enabled) return

@@ -92,6 +92,9 @@ export interface CommandContext {
   readonly leases: LeaseTable
   readonly alarms: AlarmTable
   readonly auth: {
+    readonly isEnabled: boolean
+    lacksUser(name: string): boolean
+    hasRole(user: string, role: string): boolean
     change(stage: Stage, request: ChangeAuth): void
     overwrite(stage: Stage, access: Access): string[]
     grantToken(user: string, token: string): void

@@ -61,6 +61,7 @@ import { planRollback, requireUnchanged, type SkipRule } from '../writes/rollbac
 import { executeTxn } from '../writes/txn.js'
 import { hasTxnLimits, requireTxnLimits } from '../writes/txn-limits.js'
 import type { CommandContext, CommandResult } from './command-spec.js'
+import { rejectionOfLease } from './lease-limit.js'
 import { isUnnamedGrant } from './legacy.js'
 import { clearQuotaAlarms, freeBytes, rejectionOfGrowth } from './quota.js'
 
@@ -107,10 +108,18 @@ export function* applyRollback(
 export function applyLeaseGrant(
   context: CommandContext,
   request: LeaseGrantRequest,
+  command: Command,
 ): CommandResult {
   if (context.leases.get(request.id) !== undefined) throw new Rejection('lease-exists')
+  const user = admittedUser(context, command)
   const grantIndex = isUnnamedGrant(context) ? undefined : context.index
-  const lease = { id: request.id, ttlSeconds: request.ttl, remainingSeconds: undefined, grantIndex }
+  const lease = {
+    id: request.id,
+    ttlSeconds: request.ttl,
+    remainingSeconds: undefined,
+    grantIndex,
+    user,
+  }
   context.stage.set(leaseRow(request.id), encodeLease(lease))
   context.leases.grant(lease)
   return {
@@ -120,6 +129,14 @@ export function applyLeaseGrant(
       ttl: request.ttl,
     }),
   }
+}
+
+/** The user that a granted lease records, if any. @throws Rejection */
+function admittedUser(context: CommandContext, { header }: Command): string | undefined {
+  if (header?.leaseLimit === undefined) return undefined
+  const rejection = rejectionOfLease(context, header.user, header.leaseLimit)
+  if (rejection !== undefined) throw rejection
+  return header.user
 }
 
 /** Stores the remaining time of leases; 0 deletes a checkpoint. Leases that no longer exist are skipped. */
@@ -144,8 +161,9 @@ export function* applyLeaseRevoke(
   request: LeaseRevokeRequest,
   command: Command,
 ): Steps<CommandResult> {
-  const expired = command.header?.expiredGrant
-  const { grantIndex = 0 } = context.leases.require(request.id)
+  const { expiredGrant: expired, leaseUser } = command.header ?? {}
+  const { grantIndex = 0, user } = context.leases.require(request.id)
+  if (leaseUser !== undefined && leaseUser !== user) throw new Rejection('lease-not-found')
   if (expired !== undefined && expired.grantIndex !== grantIndex)
     throw new Rejection('lease-not-found')
   yield* context.write.deleteKeys(context.write.index.attached.of(request.id))

@@ -29,6 +29,10 @@ export class AttachedKeys {
     return this.#size
   }
 
+  countOf(lease: bigint): number {
+    return this.#byLease.get(lease)?.size ?? 0
+  }
+
   /** The keys of a lease, in order. */
   of(lease: bigint): Buffer[] {
     const attached = [...(this.#byLease.get(lease) ?? [])]

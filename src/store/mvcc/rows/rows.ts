@@ -20,7 +20,7 @@ import { KeyValue } from '../../../wire/index.js'
  *     c<prefix>          for a prefix with a schema, `PrefixRule.changed_revision` (8 bytes)
  *     d                  the downgrade target version
  *     e                  whether auth is enabled, and the auth revision
- *     g<lease8>          a lease: its TTL, checkpointed remaining TTL and grant index
+ *     g<lease8>          a lease: its TTL, checkpointed remaining TTL, grant index and user
  *     h<main8><sub8>     a key change: the KeyValue, or only the key for a deletion
  *     i                  describes the saved key index file, if any
  *     j<block8>          the revision info of 128 revisions; see `revision-info/info-block.ts`
@@ -178,7 +178,13 @@ export function isTombstoneRow(value: Buffer): boolean {
 }
 
 /** The format says what the rows may contain, so it rises only with the first such row. */
-export const rowFormats = { withoutInfo: 3, withInfo: 4, withGlitches: 5, withRules: 6 } as const
+export const rowFormats = {
+  withoutInfo: 3,
+  withInfo: 4,
+  withGlitches: 5,
+  withRules: 6,
+  withLeaseUsers: 7,
+} as const
 const newestFormat = currentFormat('rows')
 
 /** The state's position, committed atomically with the rows it describes. */

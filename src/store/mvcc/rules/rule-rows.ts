@@ -31,7 +31,7 @@ export async function readStoredRules(view: EngineView): Promise<StoredRules> {
   return { rules, hasHadRules: hasHadRules(view) }
 }
 
-export function hasHadRules(rows: Rows): boolean {
+function hasHadRules(rows: Rows): boolean {
   return (rows.get(metaRow)?.[0] ?? 0) >= rowFormats.withRules
 }
 

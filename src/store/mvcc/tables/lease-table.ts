@@ -14,7 +14,20 @@ export interface Lease {
    * predates `namedGrantsVersion` or was restored from a backup.
    */
   readonly grantIndex?: number | undefined
+  /**
+   * The user that took it, who may have been deleted since. Undefined if the lease was granted
+   * without authentication, by a member, or before all members ran `chargesVersion`.
+   */
+  readonly user?: string | undefined
 }
+
+interface Holder {
+  /** Shared by the user's leases, so that their memory does not depend on its length. */
+  readonly user: string
+  readonly ids: Set<bigint>
+}
+
+const noIds: ReadonlySet<bigint> = new Set()
 
 /** Notified of each lease change. The leader uses it to track deadlines. */
 export interface LeaseListener {
@@ -31,6 +44,8 @@ export interface LeaseListener {
  */
 export class LeaseTable {
   readonly #leases = new Map<bigint, Lease>()
+  readonly #holders = new Map<string, Holder>()
+  #userBytes = 0
   #listener: LeaseListener | undefined
 
   /** Sets the listener and immediately reports all existing leases to it. */
@@ -44,6 +59,8 @@ export class LeaseTable {
   /** Replaces all leases. */
   replace(leases: readonly Lease[]): void {
     this.#leases.clear()
+    this.#holders.clear()
+    this.#userBytes = 0
     this.#listener?.clear()
     for (const lease of leases) this.grant(lease)
   }
@@ -60,6 +77,21 @@ export class LeaseTable {
     return [...this.#leases.keys()]
   }
 
+  /** The users that have a lease. */
+  users(): string[] {
+    return [...this.#holders.keys()]
+  }
+
+  /** A live view. The order differs between members, so apply must not depend on it. */
+  idsOf(user: string): ReadonlySet<bigint> {
+    return this.#holders.get(user)?.ids ?? noIds
+  }
+
+  /** The size of the user names in all lease rows. */
+  get userBytes(): number {
+    return this.#userBytes
+  }
+
   /**
    * Returns the lease.
    * @throws Rejection `lease-not-found`
@@ -72,7 +104,8 @@ export class LeaseTable {
 
   /** Adds a lease that is not in the table. */
   grant(lease: Lease): void {
-    this.#leases.set(lease.id, lease)
+    const { id, user } = lease
+    this.#leases.set(id, user === undefined ? lease : { ...lease, user: this.#hold(user, id) })
     this.#listener?.granted(lease.id, lease.ttlSeconds, lease.remainingSeconds)
   }
 
@@ -83,30 +116,53 @@ export class LeaseTable {
   }
 
   remove(id: bigint): void {
+    const user = this.#leases.get(id)?.user
+    if (user !== undefined) this.#release(user, id)
     this.#leases.delete(id)
     this.#listener?.revoked(id)
+  }
+
+  /** Returns the shared copy of the name. */
+  #hold(user: string, id: bigint): string {
+    const holder = this.#holders.get(user) ?? { user, ids: new Set() }
+    this.#holders.set(holder.user, holder)
+    holder.ids.add(id)
+    this.#userBytes += Buffer.byteLength(user)
+    return holder.user
+  }
+
+  #release(user: string, id: bigint): void {
+    const ids = this.#holders.get(user)?.ids
+    ids?.delete(id)
+    if (ids?.size === 0) this.#holders.delete(user)
+    this.#userBytes -= Buffer.byteLength(user)
   }
 }
 
 /**
- * Encodes a lease row: the granted TTL, the checkpointed remaining TTL (0 for none) and the grant
- * index. Absent trailing fields are omitted, and recorded hashes depend on that.
+ * Encodes a lease row: the granted TTL, the checkpointed remaining TTL and the grant index (8 bytes
+ * each, 0 for none), then the user. Absent trailing fields are omitted, and recorded hashes depend
+ * on that.
  */
-export function encodeLease({ ttlSeconds, remainingSeconds, grantIndex }: Lease): Buffer {
-  const length = grantIndex !== undefined ? 24 : remainingSeconds !== undefined ? 16 : 8
-  const bytes = Buffer.allocUnsafe(length)
+export function encodeLease({ ttlSeconds, remainingSeconds, grantIndex, user }: Lease): Buffer {
+  const hasIndex = grantIndex !== undefined || user !== undefined
+  const length = hasIndex ? 24 : remainingSeconds !== undefined ? 16 : 8
+  const bytes = Buffer.allocUnsafe(length + Buffer.byteLength(user ?? ''))
   bytes.writeDoubleLE(ttlSeconds, 0)
   if (length >= 16) bytes.writeDoubleLE(remainingSeconds ?? 0, 8)
-  if (grantIndex !== undefined) bytes.writeDoubleLE(grantIndex, 16)
+  if (hasIndex) bytes.writeDoubleLE(grantIndex ?? 0, 16)
+  if (user !== undefined) bytes.write(user, 24)
   return bytes
 }
 
 export function decodeLease(id: bigint, bytes: Buffer): Lease {
   const remainingSeconds = bytes.length < 16 ? 0 : bytes.readDoubleLE(8)
+  const grantIndex = bytes.length < 24 ? 0 : bytes.readDoubleLE(16)
   return {
     id,
     ttlSeconds: bytes.readDoubleLE(0),
     remainingSeconds: remainingSeconds === 0 ? undefined : remainingSeconds,
-    grantIndex: bytes.length < 24 ? undefined : bytes.readDoubleLE(16),
+    grantIndex: grantIndex === 0 ? undefined : grantIndex,
+    user: bytes.length > 24 ? bytes.toString('utf8', 24) : undefined,
   }
 }
