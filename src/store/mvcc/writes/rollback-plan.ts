@@ -30,7 +30,7 @@ export const currentSkipRule: SkipRule = { skips: isOfClient, restoresOffsets: t
 
 export interface RollbackPlan {
   /** In key order. */
-  readonly writes: readonly KeyWrite[]
+  readonly writes: KeyWrite[]
   /** Quota cost in bytes. */
   readonly cost: number
   readonly summary: Omit<RollbackResponse, 'header'>
@@ -49,12 +49,36 @@ export function* planRollback(
   request: RollbackRequest,
   rule: SkipRule = currentSkipRule,
 ): Steps<RollbackPlan> {
+  const writes: KeyWrite[] = []
+  const totals = yield* visitWrites(reader, readable, request, rule, (write) => {
+    writes.push(write)
+    reader.share?.take(write.key.length + (write.value?.length ?? 0))
+  })
+  return { ...totals, writes }
+}
+
+/** Like {@link planRollback}, but holds no values. */
+export function measureRollback(
+  reader: KeyReader,
+  readable: Readable,
+  request: RollbackRequest,
+): Steps<Omit<RollbackPlan, 'writes'>> {
+  return visitWrites(reader, readable, request, currentSkipRule, () => {})
+}
+
+function* visitWrites(
+  reader: KeyReader,
+  readable: Readable,
+  request: RollbackRequest,
+  rule: SkipRule,
+  visit: (write: KeyWrite) => void,
+): Steps<Omit<RollbackPlan, 'writes'>> {
   const { targetRevision } = request
   requireReadable(targetRevision, readable)
   const comparison = new Comparison(reader, request)
-  const writes: KeyWrite[] = []
   const skippedKeys: Buffer[] = []
   const summary = { restored: 0, recreated: 0, deleted: 0, skipped: 0, skippedKeys }
+  let count = 0
   let cost = 0
   let bytes = 0
   let skippedBytes = 0
@@ -69,10 +93,9 @@ export function* planRollback(
       return true
     }
     const value = diff.before?.value
-    writes.push({ key, value })
-    reader.share?.take(key.length + (value?.length ?? 0))
+    visit({ key, value })
     bytes += key.length + (value?.length ?? 0)
-    if (writes.length > maxKeys) throw tooLarge(`change more than ${maxKeys} keys`)
+    if (++count > maxKeys) throw tooLarge(`change more than ${maxKeys} keys`)
     if (bytes > maxMebibytes * 1024 * 1024) throw tooLarge(`write more than ${maxMebibytes} MiB`)
     if (value === undefined) summary.deleted++
     else {
@@ -81,7 +104,7 @@ export function* planRollback(
     }
     return true
   })
-  return { writes, cost, summary, scanned: withPreviewCheck(comparison.scanned, reader, request) }
+  return { cost, summary, scanned: withPreviewCheck(comparison.scanned, reader, request) }
 }
 
 /** The check walks the keys again, and may read every version that was replaced since the preview. */

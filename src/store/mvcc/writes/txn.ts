@@ -163,6 +163,7 @@ function* runOperation(
   const { write } = context
   invariant(write !== undefined, 'a read-only transaction contains a write')
   if (operation.requestPut !== undefined) {
+    if (write.isDrainDue) yield* write.drain()
     const prevKv = write.put(operation.requestPut)
     const header = ResponseHeader.create({ revision: write.revision })
     return ResponseOp.create({ responsePut: PutResponse.create({ header, prevKv }) })

@@ -68,6 +68,7 @@ export class WriteTransaction implements KeyReader {
   share: ByteShare | undefined
   /** The stored values that it has written again. */
   copiedBytes = 0
+  #drainedBytes = 0
   readonly #isAwaited: boolean
   /** Most writes return no keys, and need none. */
   #responseLimit: ByteLimit | undefined
@@ -246,15 +247,17 @@ export class WriteTransaction implements KeyReader {
     this.#endRun(before)
   }
 
-  /** Applies writes that are sorted by key, yielding periodically. */
-  *writeKeys(writes: readonly KeyWrite[]): Steps<void> {
+  /** Applies writes that are sorted by key, yielding periodically. Empties `writes`, to free their values early. */
+  *writeKeys(writes: KeyWrite[]): Steps<void> {
     const before = this.#changes.length
     let keys = 0
     let bytes = 0
-    for (const { key, value } of writes) {
+    writes.reverse()
+    for (let write = writes.pop(); write !== undefined; write = writes.pop()) {
+      const { key, value } = write
+      if (this.isDrainDue) yield* this.drain()
       if (keys >= this.keysPerTurn || bytes >= bytesPerTurn) {
         yield* this.#otherWork()
-        if (bytes >= bytesPerTurn) yield this.#parts.stage.drained()
         keys = 0
         bytes = 0
       }
@@ -275,6 +278,18 @@ export class WriteTransaction implements KeyReader {
       this.#runEnds.set(first, first + count - 1)
     }
     return count
+  }
+
+  /** Whether to {@link drain} before the next put. */
+  get isDrainDue(): boolean {
+    return this.copiedBytes - this.#drainedBytes >= bytesPerTurn
+  }
+
+  /** Waits for the disk to take the changes so far, because the engine copies a batch several times. */
+  *drain(): Steps<void> {
+    this.#drainedBytes = this.copiedBytes
+    this.#parts.handOverChanges()
+    yield this.#parts.stage.drained()
   }
 
   *#otherWork(): Steps<void> {
