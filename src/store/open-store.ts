@@ -188,6 +188,8 @@ export async function openStore(options: OpenStoreOptions): Promise<ReplicatedSt
       rowCacheBytes: options.limits.rowCacheBytes,
       keysPerTurn: options.limits.keysPerTurn,
       responseRoom: new WriteResponses(budget.responses, options.nextTurn),
+      // Each is held as a row, in its event and in the response.
+      maxPreviousBytes: budget.responses.maxResponseBytes / 3,
       release: options.release,
       indexFolder: options.indexSaving,
       onRequiredVersion: options.onRequiredVersion,

@@ -94,6 +94,8 @@ export interface KeyValueStateOptions {
   readonly rowCacheBytes?: number | undefined
   /** Bounds the responses of writes. Without it, only their fixed limit applies. */
   readonly responseRoom?: ResponseRoom | undefined
+  /** Bounds the previous values in the events of one revision. Unlimited by default. */
+  readonly maxPreviousBytes?: number | undefined
   /** Location of the saved key index. Without it, every startup rebuilds it from all rows. */
   readonly indexFolder?: IndexFolder | undefined
   /** The index of all stored changes, from `loadContents`. */
@@ -121,6 +123,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   readonly #pause: Pause | undefined
   readonly #keysPerTurn: number
   readonly #responseRoom: ResponseRoom | undefined
+  readonly #maxPreviousBytes: number | undefined
   readonly #release: Release
   readonly #indexFolder: IndexFolder | undefined
   readonly #onRequiredVersion: KeyValueStateOptions['onRequiredVersion']
@@ -147,6 +150,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     this.#pause = options.pause
     this.#keysPerTurn = options.keysPerTurn ?? defaultKeysPerTurn
     this.#responseRoom = options.responseRoom
+    this.#maxPreviousBytes = options.maxPreviousBytes
     this.#onRequiredVersion = options.onRequiredVersion
     this.#release = options.release ?? thisRelease
     this.#indexFolder = options.indexFolder
@@ -208,6 +212,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
       pause: this.#pause,
       keysPerTurn: this.#keysPerTurn,
       responseRoom: this.#responseRoom,
+      maxPreviousBytes: this.#maxPreviousBytes,
       handOverChanges: () => this.#stage.handOverChanges(this.#committed.appliedIndex),
     }
     const parts = {
@@ -409,8 +414,9 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     options: HistoryReadOptions,
   ): Promise<HistoryChunk> {
     const { compactedRevision } = this.#committed
+    const bounded = { ...options, maxPreviousBytes: this.#maxPreviousBytes }
     return this.#withReader(compactedRevision, (reader) =>
-      readHistory(reader, compactedRevision, fromRevision, toRevision, options),
+      readHistory(reader, compactedRevision, fromRevision, toRevision, bounded),
     )
   }
 

@@ -5,6 +5,7 @@ import {
   SharedWatchResponse,
 } from '../../wire/index.js'
 import type { RevisionEvents } from '../mvcc/reads/history.js'
+import { withheldValue } from '../mvcc/reads/previous-values.js'
 import { filterEvents, type Watcher } from './watcher.js'
 
 /** Size reserved for a response's fields other than events. */
@@ -22,6 +23,8 @@ export interface EventBatchOptions {
 
 /** A possibly fragmented response with the events of one or more whole revisions. */
 interface PreparedResponse {
+  /** Whether a previous value was withheld. */
+  readonly isIncomplete: boolean
   readonly firstRevision: number
   readonly sizeBytes: number
   readonly fragments: readonly SharedEvents[]
@@ -74,10 +77,14 @@ export class EventBatch {
     const { stream, id } = watcher
     const responses = this.#responsesFor(watcher)
     if (responses.length === 0 || stream.paused) budget.spend(0)
-    for (const { firstRevision, sizeBytes, fragments } of responses) {
+    for (const { firstRevision, sizeBytes, fragments, isIncomplete } of responses) {
       // The client may have closed the stream during the previous send.
       if (watcher.state === 'ended') return undefined
       if (stream.paused) return firstRevision
+      if (isIncomplete) {
+        stream.endWatch(watcher, previousTooLarge(firstRevision))
+        return undefined
+      }
       watcher.isIdle = false
       watcher.reportedRevision = firstRevision
       if (watcher.state === 'unsynced') watcher.catchUpBytes += sizeBytes
@@ -130,9 +137,14 @@ export class EventBatch {
       const fragments = parts.map(
         (part, number) => new SharedEvents(ownHeader, part, number < parts.length - 1),
       )
-      return { firstRevision, sizeBytes: responseBytesOf(events), fragments }
+      const isIncomplete = events.some(({ prevKv }) => prevKv === withheldValue)
+      return { firstRevision, sizeBytes: responseBytesOf(events), fragments, isIncomplete }
     })
   }
+}
+
+function previousTooLarge(revision: number): string {
+  return `the previous values of one revision are too large for this member's memory; watch again from revision ${revision} without prev_kv`
 }
 
 /** Estimated memory use of the events, including previous values. */

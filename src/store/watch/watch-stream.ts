@@ -166,20 +166,20 @@ export class HubStream implements WatchStream, WatcherStream {
 
   #cancel(watchId: bigint): void {
     const watcher = this.#watchers.get(watchId)
-    if (watcher === undefined) return
-    this.#watchers.delete(watchId)
+    if (watcher !== undefined) this.endWatch(watcher)
+  }
+
+  endWatch(watcher: Watcher, reason?: string): void {
+    this.#watchers.delete(watcher.id)
     this.#host.unregister(watcher)
-    this.send(canceledResponse(this.#currentHeader(), watchId))
+    this.send(canceledResponse(this.#currentHeader(), watcher.id, reason))
   }
 
   /** Cancels watches for which the client has lost read permission. */
   permissionsChanged(): void {
     for (const watcher of this.#watchers.values()) {
       const rejection = this.#rejectionOf(watcher.keys, 'running')
-      if (rejection === undefined) continue
-      this.#watchers.delete(watcher.id)
-      this.#host.unregister(watcher)
-      this.send(canceledResponse(this.#currentHeader(), watcher.id, rejection))
+      if (rejection !== undefined) this.endWatch(watcher, rejection)
     }
   }
 

@@ -17,6 +17,8 @@ export interface WatcherStream {
   readonly paused: boolean
   /** Does nothing once the stream is closed. */
   send(response: WatchResponse): void
+  /** Cancels one of its watches, and tells the client why. */
+  endWatch(watcher: Watcher, reason?: string): void
 }
 
 /**

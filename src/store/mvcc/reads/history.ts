@@ -9,6 +9,7 @@ import type { CommittedReader } from './committed-reader.js'
 import { isLeased } from './differences.js'
 import { type Change, readKeyChanges } from './key-changes.js'
 import { bytesPerTurn, readKey } from './key-reader.js'
+import { PreviousValues } from './previous-values.js'
 
 /** Events to read before yielding. Takes about 1 ms, including previous values. */
 const eventsPerTurn = 256
@@ -66,7 +67,7 @@ export async function readHistory(
   compactedRevision: number,
   fromRevision: number,
   toRevision: number,
-  options: HistoryReadOptions,
+  options: HistoryReadOptions & { readonly maxPreviousBytes: number | undefined },
 ): Promise<HistoryChunk> {
   if (fromRevision < compactedRevision) throw new MetastoreError('compacted')
   const collector = new Collector(options)
@@ -83,9 +84,12 @@ export async function readHistory(
   for (const { revision, rows } of collector.revisions) {
     if (bytes >= options.maxBytes) return { batches, nextRevision: revision }
     const previousOf = revision > compactedRevision ? options.previousOf : undefined
+    const values = new PreviousValues(options.maxPreviousBytes)
     const events: Event[] = []
     for (const change of rows) {
-      const event = eventOf(change, revision, previousOf?.has(change.byteKey) ? reader : undefined)
+      const hasPrevious = change.createRevision !== revision && previousOf?.has(change.byteKey)
+      const read = () => readKey(reader, change.key, revision - 1)
+      const event = eventOf(change, revision, hasPrevious ? values.load(read) : undefined)
       events.push(event)
       bytes += event.sizeBytes
       if (++count % eventsPerTurn === 0) await reader.pause?.()
@@ -195,10 +199,7 @@ class Collector {
   }
 }
 
-/** Pass `reader` to include the previous value. */
-function eventOf(change: KeyValue, revision: number, reader: CommittedReader | undefined): Event {
-  const isCreation = change.createRevision === revision
-  const previous = reader && !isCreation ? readKey(reader, change.key, revision - 1) : undefined
+function eventOf(change: KeyValue, revision: number, previous: KeyValue | undefined): Event {
   if (isTombstone(change)) return deletionEvent(change.key, revision, previous)
   return new Event(EventType.PUT, change, previous)
 }

@@ -22,6 +22,7 @@ import {
   readKeys,
   spanOf,
 } from '../reads/key-reader.js'
+import { PreviousValues } from '../reads/previous-values.js'
 import { Rejection } from '../rejection.js'
 import type { RowCache } from '../rows/row-cache.js'
 import { changeRow, isTombstone, tombstoneOf } from '../rows/rows.js'
@@ -51,6 +52,7 @@ export interface WriteParts {
   readonly pause: Pause | undefined
   readonly keysPerTurn: number
   readonly responseRoom: ResponseRoom | undefined
+  readonly maxPreviousBytes: number | undefined
   /** See {@link Stage.handOverChanges}. */
   readonly handOverChanges: () => void
 }
@@ -330,8 +332,12 @@ export class WriteTransaction implements KeyReader {
   /** Previous values are loaded lazily because they are rarely needed. */
   events(): Event[] {
     const main = this.#base + 1
+    // One value always passes, so most writes need no bound.
+    const values =
+      this.#changes.length > 1 ? new PreviousValues(this.#parts.maxPreviousBytes) : undefined
     return this.#changes.map((change) => {
-      const previous = () => this.#before(change)
+      const previous = () =>
+        values ? values.load(() => this.#before(change)) : this.#before(change)
       if (isTombstone(change)) return Event.deletion(change, main, previous)
       const isCreation = change.createRevision === main
       return isCreation ? new Event(EventType.PUT, change) : Event.putOver(change, previous)

@@ -29,13 +29,16 @@ test.each<[string, Partial<TxnRequest>]>([
   expect(() => check(txn)).toThrow(expect.objectContaining({ code: 'request-too-large' }))
 })
 
-test('an entry without the flag keeps any amount', async () => {
-  const state = await KeyValueState.open(new MemoryEngine())
+test('an entry without the flag keeps any amount, and lets the disk keep up', async () => {
+  const engine = new MemoryEngine()
+  const flush = vi.spyOn(engine, 'flush')
+  const state = await KeyValueState.open(engine)
   const value = Buffer.alloc(9 * mebibyte)
   for (const key of ['1', '2', '3'])
     await applyAll(state, Command.create({ put: PutRequest.create({ key: bytes(key), value }) }))
   const txn = TxnRequest.create({ success: touch(1, 2, 3) })
   expect(await applyAll(state, Command.create({ txn }))).toMatchObject({ eventCount: 3 })
+  expect(flush).toHaveBeenCalledTimes(2)
 })
 
 test('keeping a lease reads no value', async () => {
