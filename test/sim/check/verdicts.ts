@@ -9,7 +9,8 @@ import { assert } from './violation.js'
 
 /**
  * Feeds the applied log in a run with rules. An entry waits for the first verdict on it, which the
- * model needs. All later verdicts must be the same: on other members, in replays and in restores.
+ * model needs. All later verdicts must be the same: on other members, in replays and in restores,
+ * except where an archive has a stand-in for an entry without effect.
  */
 export class Verdicts {
   readonly #log: AppliedLog
@@ -42,6 +43,7 @@ export class Verdicts {
         // Watches are canceled while it is applied, so the model must have it by then.
         if (command?.changeAuth) release(index)
         const outcome = apply.call(this, index, term, command, isAwaited)
+        if (command?.header?.changedNothing) return outcome
         // The member handles a failure.
         if (outcome instanceof Promise)
           outcome.then(
