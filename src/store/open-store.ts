@@ -271,6 +271,7 @@ function connect(
   state.countIn(operations)
   const hub = new WatchHub({
     history: state.keyValues,
+    memory: options.budget.streams,
     clock,
     header: () => headers.now(),
     progressIntervalMs: options.progressIntervalMs,

@@ -122,6 +122,7 @@ export interface Credentials {
 
 /** Authentication, users and roles. */
 export interface Auth {
+  readonly isEnabled: boolean
   /**
    * Enables or disables authentication, or changes a user or role.
    * @throws MetastoreError the same errors as etcd

@@ -1,3 +1,4 @@
+import { SharedLimit } from '../../src/base/budgets/shared-limit.js'
 import { silentLogger } from '../../src/base/logging/logger.js'
 import { frameTypes } from '../../src/net/http2/protocol.js'
 import { WatchHub } from '../../src/store/watch/watch-hub.js'
@@ -55,6 +56,7 @@ function fanOut(): Promise<number> {
   const history = new ModelHistory()
   const header = { clusterId: 1n, memberId: 1n, revision: 0, raftTerm: 1 }
   const hub = new WatchHub({
+    memory: new SharedLimit(Number.POSITIVE_INFINITY),
     logger: silentLogger,
     history,
     clock: new FakeClock(),

@@ -113,6 +113,19 @@ for (const kind of storeKindsOfReads) {
         expect(streamed).toBe(40)
       }))
 
+    test("counts a lease's keys and the list of leases", () =>
+      withBudget(10_000, async (store) => {
+        const { id } = await store.leaseGrant({ ttl: 60 })
+        await store.put({ key: bytes('short'), lease: id })
+        expect((await store.leaseTimeToLive({ id, keys: true })).keys).toHaveLength(1)
+        await store.put({ key: Buffer.alloc(20_000, 'k'), lease: id })
+        expect(await rejection(store.leaseTimeToLive({ id, keys: true }))).toBe('too-many-requests')
+        expect((await store.leaseTimeToLive({ id })).grantedTtl).toBe(60)
+        expect((await store.leaseLeases()).leases).toHaveLength(1)
+        await Promise.all(Array.from({ length: 100 }, () => store.leaseGrant({ ttl: 60 })))
+        expect(await rejection(store.leaseLeases())).toBe('too-many-requests')
+      }))
+
     test('lets a write return as much as a read', () =>
       withBudget(4_500_000, async (store) => {
         const { responses } = await store.txn({ success: [putOp('a', '1'), allKeys()] })

@@ -1,3 +1,4 @@
+import { MemoryBudget } from '../../base/budgets/memory-budget.js'
 import type { HostOptions } from '../../net/rpc/host.js'
 import type { Route } from '../../net/rpc/method.js'
 import type { Topics } from '../../topics/controller/index.js'
@@ -55,10 +56,10 @@ export interface MemberServicesOptions
 export function memberServices(
   options: MemberServicesOptions,
 ): Pick<HostOptions, 'routes' | 'interceptors'> {
-  const routes = withRequestLimits(memberRoutes(options), options)
-  const { statuses, clock } = options
+  const { statuses, clock, budget = new MemoryBudget(clock) } = options
+  const routes = withRequestLimits(memberRoutes(options), { ...options, budget })
   const accounting = statuses === undefined ? [] : [clientAccounting(statuses.activity, clock)]
-  return { routes, interceptors: [...memberInterceptors(options), ...accounting] }
+  return { routes, interceptors: [...memberInterceptors(options, budget), ...accounting] }
 }
 
 function memberRoutes(options: MemberServicesOptions): Route[] {

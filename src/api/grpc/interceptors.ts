@@ -1,4 +1,5 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
+import type { MemoryBudget } from '../../base/budgets/memory-budget.js'
 import { anonymous } from '../../base/caller.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
@@ -9,6 +10,7 @@ import type { Store } from '../../store/store.js'
 import { AuthService, KvService } from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
 import { type MethodRow, methodRows } from '../../wire/methods.js'
+import { openCallLimits } from './open-calls.js'
 import { identity, methodPermissions } from './permissions.js'
 
 export interface MemberInterceptorsOptions {
@@ -19,12 +21,16 @@ export interface MemberInterceptorsOptions {
 }
 
 /** Returns the interceptors for client requests, in execution order. */
-export function memberInterceptors(options: MemberInterceptorsOptions): Interceptor[] {
+export function memberInterceptors(
+  options: MemberInterceptorsOptions,
+  budget: MemoryBudget,
+): Interceptor[] {
   const { store } = options
   return [
     // First, because callers cannot be identified without the data.
     dataRequirement(store),
     identity(store),
+    openCallLimits(store.auth, budget),
     learnerLimits(store),
     new LeaderRequirement(options).interceptor,
     methodPermissions(store),

@@ -1,4 +1,5 @@
 import type { Caller } from '../../base/caller.js'
+import { type Linked, LinkedSet } from '../../base/collections/collections.js'
 import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 
@@ -23,17 +24,23 @@ export function logIndexOf(token: string): number {
  */
 const leastUsedPart = 0.01
 
-interface Granted {
+interface Granted extends Linked {
+  readonly token: string
   readonly caller: Caller
-  readonly expiresAtMs: number
+  expiresAtMs: number
 }
 
-/** Tokens issued at login. Each expires after an idle timeout. */
+/**
+ * Tokens issued at login. Each expires after an idle timeout. At the limit, the user with the most
+ * tokens loses its least recently used one.
+ */
 export class SimpleTokens {
   readonly #clock: Clock
   readonly #ttlMs: number
   /** Ordered by expiry. */
   readonly #tokens = new Map<string, Granted>()
+  /** Each user's tokens, in the same order. */
+  readonly #byUser = new Map<Caller['user'], LinkedSet<Granted>>()
 
   constructor(clock: Clock, ttlMs: number) {
     this.#clock = clock
@@ -42,11 +49,13 @@ export class SimpleTokens {
 
   add(token: string, caller: Caller): void {
     const nowMs = this.#clock.nowMs()
-    for (const [old, { expiresAtMs }] of this.#tokens) {
-      if (expiresAtMs > nowMs && this.#tokens.size < maxTokens) break
-      this.#tokens.delete(old)
+    for (const old of this.#tokens.values()) {
+      if (old.expiresAtMs > nowMs) break
+      this.#delete(old)
     }
-    this.#tokens.set(token, { caller, expiresAtMs: nowMs + this.#ttlMs })
+    if (this.#tokens.size >= maxTokens) this.#evict()
+    const expiresAtMs = nowMs + this.#ttlMs
+    this.#insert({ token, caller, expiresAtMs, linkedBefore: undefined, linkedAfter: undefined })
   }
 
   /**
@@ -58,20 +67,43 @@ export class SimpleTokens {
     if (granted === undefined) return undefined
     const leftMs = granted.expiresAtMs - this.#clock.nowMs()
     if (leftMs > this.#ttlMs * (1 - leastUsedPart)) return granted.caller
-    this.#tokens.delete(token)
+    this.#delete(granted)
     if (leftMs <= 0) return undefined
     // Not `add`: finding a map's first entry takes time for each entry deleted before it.
-    this.#tokens.set(token, { ...granted, expiresAtMs: this.#clock.nowMs() + this.#ttlMs })
+    granted.expiresAtMs = this.#clock.nowMs() + this.#ttlMs
+    this.#insert(granted)
     return granted.caller
   }
 
   deleteOf(user: string): void {
-    for (const [token, granted] of this.#tokens) {
-      if (granted.caller.user === user) this.#tokens.delete(token)
-    }
+    for (const { token } of this.#byUser.get(user) ?? []) this.#tokens.delete(token)
+    this.#byUser.delete(user)
   }
 
   clear(): void {
     this.#tokens.clear()
+    this.#byUser.clear()
+  }
+
+  #insert(granted: Granted): void {
+    this.#tokens.set(granted.token, granted)
+    const own = this.#byUser.get(granted.caller.user) ?? new LinkedSet()
+    this.#byUser.set(granted.caller.user, own)
+    own.add(granted)
+  }
+
+  #delete(granted: Granted): void {
+    const { token, caller } = granted
+    const own = this.#byUser.get(caller.user)
+    this.#tokens.delete(token)
+    own?.delete(granted)
+    if (own?.size === 0) this.#byUser.delete(caller.user)
+  }
+
+  #evict(): void {
+    const most = this.#byUser
+      .values()
+      .reduce((left, right) => (right.size > left.size ? right : left))
+    if (most.first !== undefined) this.#delete(most.first)
   }
 }

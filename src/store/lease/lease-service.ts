@@ -1,4 +1,5 @@
 import { abortable, type CancelSignal, CancelSource } from '../../base/async/cancel-signal.js'
+import { FairBudget } from '../../base/budgets/fair-budget.js'
 import { anonymous, type Caller, program } from '../../base/caller.js'
 import { type Codec, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
@@ -46,6 +47,13 @@ const maxTtlSeconds = 9_000_000_000
  */
 const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
 
+/** Forwarded reads in flight. They leave most of the requests to the leader for renewals. */
+const maxForwardedReads = 256
+/** A list of keys or leases can be large, and counts as this many. */
+const listWeight = 32
+/** The memory of a listed key or lease, besides the key's bytes. */
+const listItemBytes = 128
+
 export interface LeasesOptions
   extends Pick<
     StoreContext,
@@ -56,6 +64,7 @@ export interface LeasesOptions
     | 'leaseShare'
     | 'clock'
     | 'random'
+    | 'reads'
     | 'onOwnWrite'
     | 'logger'
   > {
@@ -72,6 +81,8 @@ interface LeaderCall<Response> {
   readonly codec: Codec<Response>
   /** Handles the request locally when this member is the leader. */
   readonly own: () => Promise<Response>
+  /** Its part of {@link maxForwardedReads}. Undefined for a renewal. */
+  readonly weight?: number
 }
 
 /**
@@ -86,6 +97,7 @@ export class LeaseService {
   readonly #release: () => void
   /** Shorter TTLs are rounded up to this value. */
   readonly #minTtlSeconds: number
+  readonly #forwardedReads = new FairBudget(maxForwardedReads)
   #isLeader = false
   #isPaused = false
 
@@ -120,7 +132,7 @@ export class LeaseService {
         this.#updateLessor()
       },
     })
-    this.#leaderLeases = new LeaderLeases({ node, state, lessor: this.#lessor })
+    this.#leaderLeases = new LeaderLeases({ ...options, lessor: this.#lessor })
   }
 
   /**
@@ -214,7 +226,7 @@ export class LeaseService {
     this.#requireKeysOf([leaseKeepAlive.id], 'write', options)
     // The leader checks again, because this member may be behind.
     const user = options.caller.bypassesAuth === true ? undefined : (options.caller.user ?? '')
-    return this.#fromLeader(options.signal, {
+    return this.#fromLeader(options, {
       request: { leaseKeepAlive, user },
       codec: LeaseKeepAliveResponse,
       own: () => this.#leaderLeases.keepAlive(leaseKeepAlive, user, options),
@@ -226,10 +238,11 @@ export class LeaseService {
     options: CallerOptions,
   ): Promise<LeaseTimeToLiveResponse> {
     const leaseTimeToLive = LeaseTimeToLiveRequest.create(init)
-    const response = await this.#fromLeader(options.signal, {
+    const response = await this.#fromLeader(options, {
       request: { leaseTimeToLive },
       codec: LeaseTimeToLiveResponse,
       own: () => this.#leaderLeases.timeToLive(leaseTimeToLive, options),
+      weight: leaseTimeToLive.keys ? listWeight : 1,
     })
     if (response.keys.length > 0) await this.#catchUp(options)
     this.#requireKeys(response.keys, 'read', options)
@@ -237,10 +250,11 @@ export class LeaseService {
   }
 
   async list(options: CallerOptions): Promise<LeaseLeasesResponse> {
-    const response = await this.#fromLeader(options.signal, {
+    const response = await this.#fromLeader(options, {
       request: { leaseLeases: LeaseLeasesRequest.create() },
       codec: LeaseLeasesResponse,
       own: () => this.#leaderLeases.list(options),
+      weight: listWeight,
     })
     const leases = response.leases.map(({ id }) => id)
     await this.#catchUp(options)
@@ -302,13 +316,13 @@ export class LeaseService {
    * this member's header.
    */
   async #fromLeader<Response extends { header: ResponseHeader | undefined }>(
-    signal: CancelSignal | undefined,
+    options: CallOptions,
     call: LeaderCall<Response>,
   ): Promise<Response> {
     const { clock, requestTimeoutMs, headers } = this.#parts
     const deadlineMs = clock.nowMs() + requestTimeoutMs
     const own = await this.#ifLeading(call.own)
-    const response = own ?? (await this.#ask(signal, call, deadlineMs - clock.nowMs()))
+    const response = own ?? (await this.#ask(options, call, deadlineMs))
     response.header = headers.now()
     return response
   }
@@ -321,12 +335,20 @@ export class LeaseService {
   }
 
   async #ask<Response>(
-    signal: CancelSignal | undefined,
-    { request, codec }: LeaderCall<Response>,
-    timeoutMs: number,
+    options: CallOptions,
+    { request, codec, weight }: LeaderCall<Response>,
+    deadlineMs: number,
   ): Promise<Response> {
     const encoded = ForwardedRequest.encode(ForwardedRequest.create(request))
-    return codec.decode(await this.#parts.node.forwardToLeader(encoded, { signal, timeoutMs }))
+    const { node, clock } = this.#parts
+    const forward = () =>
+      node.forwardToLeader(encoded, {
+        signal: options.signal,
+        timeoutMs: deadlineMs - clock.nowMs(),
+      })
+    return codec.decode(
+      await (weight === undefined ? forward() : this.#forwardedReads.run(weight, options, forward)),
+    )
   }
 }
 
@@ -355,7 +377,7 @@ async function proposeCheckpoints(
   await proposer.propose({ leaseCheckpoint }, { onlyInTerm: term, caller: program })
 }
 
-export interface LeaderLeasesParts {
+export interface LeaderLeasesParts extends Pick<StoreContext, 'reads'> {
   readonly node: ConfirmingNode & Pick<RaftNode, 'committedAfter' | 'onRoleChange'>
   readonly state: ReplicatedState
   readonly lessor: Lessor
@@ -455,8 +477,14 @@ class LeaderLeases {
       return this.#timeToLive(request)
     }
     await this.#confirm(options)
-    const reading = this.#parts.state.betweenEntries(() => this.#timeToLive(request))
-    return abortable(reading, this.#leadership)
+    const { state, reads } = this.#parts
+    const leadership = this.#leadership
+    return reads.scan(async (share) => {
+      const reading = state.betweenEntries(() => this.#timeToLive(request))
+      const response = await abortable(reading, leadership)
+      share.take(response.keys.reduce((sum, key) => sum + key.length + listItemBytes, 0))
+      return response
+    }, options)
   }
 
   #timeToLive({ id, keys }: LeaseTimeToLiveRequest): LeaseTimeToLiveResponse {
@@ -478,8 +506,14 @@ class LeaderLeases {
   /** Lists all leases in order of expiry. */
   async list(options: CallOptions): Promise<LeaseLeasesResponse> {
     await this.#confirm(options)
-    const leases = this.#parts.lessor.idsByExpiry().map((id) => LeaseStatus.create({ id }))
-    return LeaseLeasesResponse.create({ leases })
+    const { lessor, reads, state } = this.#parts
+    const leadership = this.#leadership
+    return reads.scan((share) => {
+      if (leadership.aborted) throw leadership.reason
+      share.take(state.keyValues.leases.size * listItemBytes)
+      const leases = lessor.idsByExpiry().map((id) => LeaseStatus.create({ id }))
+      return LeaseLeasesResponse.create({ leases })
+    }, options)
   }
 
   #endLeadership(): void {

@@ -129,8 +129,16 @@ export class Cohorts {
   async #search(search: Search, keys: readonly ByteString[], budget: TurnBudget): Promise<void> {
     const groups = new Set<ReadonlySet<Watcher>>()
     let lookups = 0
+    let matches = 0
     for (const key of keys) {
-      for (const { members } of this.#index.groupsOf(key)) groups.add(members)
+      const matched = this.#index.groupsOf(key)
+      // Among many overlapping ranges, a search costs more than it saves.
+      matches += matched.length
+      if (matches > lookupsPerVisit * search.forgone) {
+        search.cost = matches
+        return
+      }
+      for (const { members } of matched) groups.add(members)
       if (++lookups % lookupsPerTurn === 0) await budget.nextTurn()
     }
     search.cost = keys.length

@@ -10,6 +10,8 @@ import { rangeOf, type Watcher, wantsPrevKv } from './watcher.js'
 
 /** Events sorted or encoded between yields: about a millisecond of work. */
 const eventsPerTurn = 1024
+/** Overlapping ranges each have their own batch. Those kept have at most this many copies of the chunk. */
+const maxCopies = 16
 
 export interface EventChunkOptions extends EventBatchOptions {
   readonly budget: TurnBudget
@@ -36,6 +38,7 @@ export class EventChunk {
   readonly #runs: number[][] = []
   /** By key range, so that watchers share encoded responses. */
   readonly #batches = new Map<string, EventBatch>()
+  #batchedEvents = 0
   readonly #contents: ChunkContents
   readonly #options: EventChunkOptions
 
@@ -108,6 +111,11 @@ export class EventChunk {
       if (++count % eventsPerTurn === 0) await this.#options.budget.nextTurn()
     }
     batch?.extendTo(this.lastRevision)
+    this.#batchedEvents += indexes.length
+    if (this.#batchedEvents > maxCopies * this.keys.length) {
+      this.#batches.clear()
+      this.#batchedEvents = indexes.length
+    }
     if (batch !== undefined) this.#batches.set(name, batch)
     return batch
   }

@@ -1,2 +1,2 @@
 export { WatchHub } from './watch-hub.js'
-export type { WatchSink, WatchStream } from './watch-stream.js'
+export { tooManyWatchesReason, type WatchSink, type WatchStream } from './watch-stream.js'

@@ -6,6 +6,9 @@ export const afterAllKeys: ByteString = '\u0100'
 
 /** New groups are sorted into a tree when there are this many. */
 const maxNewGroups = 32
+/** A revision may match this many groups, and {@link matchesPerEvent} more for each of its events. */
+const maxMatches = 1024
+const matchesPerEvent = 16
 
 /** The keys in [start, end), or only `start` if `end` is undefined. */
 export interface KeyInterval {
@@ -76,17 +79,29 @@ export class IntervalIndex<Member extends { readonly interval: KeyInterval }> {
     if (end !== undefined) this.#tree.groupEmptied()
   }
 
-  /** Returns the groups whose interval contains the key of an event, each with its events in order. */
-  match(events: readonly Event[]): readonly Matched<Member>[] {
+  /**
+   * Returns the groups whose interval contains the key of an event, each with its events in order.
+   * Overlapping intervals multiply the events. If they do so too much, the groups that have matched
+   * so far go to `evict` instead, which should delete their members.
+   */
+  match(
+    events: readonly Event[],
+    evict?: (members: ReadonlySet<Member>) => void,
+  ): readonly Matched<Member>[] {
     const touched: Group<Member>[] = []
     if (this.#count === 0) return touched
     const found: Group<Member>[] = []
+    let matches = 0
     for (const event of events) {
       for (const group of this.groupsOf(event.kv.byteKey, found)) {
         if (group.events.length === 0) touched.push(group)
         group.events.push(event)
       }
+      matches += found.length
       found.length = 0
+      if (evict === undefined || matches <= maxMatches + matchesPerEvent * events.length) continue
+      for (const group of touched.splice(0)) evict(takeEvents(group).members)
+      matches = 0
     }
     return touched.map(takeEvents)
   }

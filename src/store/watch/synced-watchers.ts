@@ -83,7 +83,8 @@ export class SyncedWatchers {
     // With no watchers, `events` is not read: it may have to be computed.
     if (this.#index.size > 0) {
       const { revision } = published
-      for (const { members, events } of this.#index.match(published.events)) {
+      const evict = (members: ReadonlySet<Watcher>) => this.#evict(members, revision)
+      for (const { members, events } of this.#index.match(published.events, evict)) {
         this.#enqueue(members, { revision, events })
       }
     }
@@ -101,11 +102,20 @@ export class SyncedWatchers {
    * read them from history. If `keys` is given, only watchers of those keys are affected.
    */
   revisionsSkipped(firstRevision: number, lastRevision: number, keys?: KeySet): void {
-    this.#dropPending()
+    for (const [watchers, pending] of this.#pending) this.#drop(watchers, pending)
     for (const watcher of [...this.#index.members()]) {
       if (keys !== undefined && !keys.overlaps(rangeOf(watcher))) continue
       const nextRevision = Math.max(watcher.nextRevision, firstRevision)
       if (nextRevision <= lastRevision) this.#unsync(watcher, nextRevision)
+    }
+  }
+
+  /** Makes a group read `revision` from history, where clients take turns. */
+  #evict(watchers: ReadonlySet<Watcher>, revision: number): void {
+    const pending = this.#pending.get(watchers)
+    if (pending !== undefined) this.#drop(watchers, pending)
+    for (const watcher of watchers) {
+      if (watcher.nextRevision <= revision) this.#unsync(watcher, revision)
     }
   }
 
@@ -139,20 +149,20 @@ export class SyncedWatchers {
   }
 
   #dropWaiting(): void {
-    for (const pending of this.#pending.values()) {
-      pending.droppedFrom ??= pending.waiting?.firstRevision
-      this.#takeWaiting(pending)
-    }
+    for (const pending of this.#pending.values()) this.#dropWaitingOf(pending)
+  }
+
+  #dropWaitingOf(pending: PendingEvents): void {
+    pending.droppedFrom ??= pending.waiting?.firstRevision
+    this.#takeWaiting(pending)
   }
 
   /** Drops undelivered events and makes the affected watchers catch up from history. */
-  #dropPending(): void {
-    this.#dropWaiting()
-    for (const [watchers, pending] of this.#pending) {
-      if (pending.current !== undefined) pending.current.batch = undefined
-      while (this.#beginDelivery(watchers, pending)) this.#deliver(pending, false)
-    }
-    this.#pending.clear()
+  #drop(watchers: ReadonlySet<Watcher>, pending: PendingEvents): void {
+    this.#dropWaitingOf(pending)
+    if (pending.current !== undefined) pending.current.batch = undefined
+    while (this.#beginDelivery(watchers, pending)) this.#deliver(pending, false)
+    this.#pending.delete(watchers)
   }
 
   #takeWaiting(pending: PendingEvents): EventBatch | undefined {

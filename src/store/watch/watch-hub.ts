@@ -1,4 +1,5 @@
-import { programClient } from '../../base/budgets/fair-queue.js'
+import { identityOf, programClient } from '../../base/budgets/fair-queue.js'
+import type { SharedLimit } from '../../base/budgets/shared-limit.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Clock } from '../../base/time/clock.js'
@@ -15,7 +16,7 @@ import {
   type WatchSink,
   type WatchStream,
 } from './watch-stream.js'
-import type { Watcher } from './watcher.js'
+import { memoryOf, type Watcher } from './watcher.js'
 
 /** As in etcd: the default request limit plus message overhead. */
 const defaultFragmentBytes = 1.5 * 1024 * 1024 + 512 * 1024
@@ -28,6 +29,8 @@ const maxEventsAtOnce = 10_000
 const maxLiveRevisions = 100
 /** Streams notified of a compaction between yields to the event loop. */
 const streamsPerTurn = 256
+/** About 1,000 watches. An owner's further ones are delivered apart, where they delay no small owner. */
+const bulkBytes = 1024 * 1024
 
 interface PublishedEvents extends RevisionEvents {
   /** Available without building the events. */
@@ -39,6 +42,8 @@ interface PublishedEvents extends RevisionEvents {
 export interface WatchHubOptions {
   /** Its existing revisions are treated as already published. */
   readonly history: KeyHistory
+  /** Watches are charged to it, except those of the member and its embedding program. */
+  readonly memory: SharedLimit
   readonly clock: Clock
   /** Returns the header for responses. The hub sets its revision. */
   readonly header: () => ResponseHeader
@@ -65,6 +70,7 @@ export interface WatchHubOptions {
 export class WatchHub {
   readonly #streams = new Set<HubStream>()
   readonly #synced: SyncedWatchers
+  readonly #syncedBulk: SyncedWatchers
   readonly #unsynced: UnsyncedWatchers
   readonly #host: StreamHost
   readonly #headerOf: (revision: number) => ResponseHeader
@@ -91,16 +97,19 @@ export class WatchHub {
       logger: options.logger,
     }
     const newBudget = () => new TurnBudget(options.nextTurn, options.costPerTurn)
-    this.#synced = new SyncedWatchers({
-      ...shared,
-      budget: newBudget(),
-      onUnsynced: (watcher) => this.#unsynced.add(watcher, 'live'),
-    })
+    const newSynced = () =>
+      new SyncedWatchers({
+        ...shared,
+        budget: newBudget(),
+        onUnsynced: (watcher) => this.#unsynced.add(watcher, 'live'),
+      })
+    this.#synced = newSynced()
+    this.#syncedBulk = newSynced()
     this.#unsynced = new UnsyncedWatchers({
       ...shared,
       // Separate budgets keep synced and unsynced watchers from starving each other.
       budget: newBudget(),
-      onSynced: (watcher) => this.#synced.add(watcher),
+      onSynced: (watcher) => this.#syncedFor(watcher).add(watcher),
     })
     this.#host = this.#streamHost()
   }
@@ -133,10 +142,12 @@ export class WatchHub {
     if (events.eventCount !== undefined && events.eventCount > maxEventsAtOnce) {
       this.#unsynced.revisionsSkipped()
       this.#synced.revisionsSkipped(revision, revision, events.affectedKeys)
+      this.#syncedBulk.revisionsSkipped(revision, revision, events.affectedKeys)
       return
     }
     this.#unsynced.published(events)
     this.#synced.publish(events)
+    this.#syncedBulk.publish(events)
   }
 
   /**
@@ -153,6 +164,7 @@ export class WatchHub {
     this.#publishedRevision = revision
     this.#unsynced.revisionsSkipped()
     this.#synced.revisionsSkipped(nextRevision, revision)
+    this.#syncedBulk.revisionsSkipped(nextRevision, revision)
     this.compacting(this.#options.history.compactedRevision)
   }
 
@@ -215,7 +227,7 @@ export class WatchHub {
         return hub.#options.history.compactedRevision
       },
       isSynced: (watcher) => {
-        return watcher.state === 'synced' && !this.#synced.hasPendingEvents(watcher)
+        return watcher.state === 'synced' && !this.#syncedFor(watcher).hasPendingEvents(watcher)
       },
       header: this.#headerOf,
       register: (watcher) => this.#register(watcher),
@@ -225,16 +237,27 @@ export class WatchHub {
     }
   }
 
-  #register(watcher: Watcher): void {
+  #syncedFor({ isBulk }: Watcher): SyncedWatchers {
+    return isBulk ? this.#syncedBulk : this.#synced
+  }
+
+  #register(watcher: Watcher): boolean {
+    const { memory } = this.#options
+    const owner = identityOf(watcher.stream.client)
+    if (owner !== programClient && !memory.tryTake(owner, memoryOf(watcher))) return false
+    watcher.isBulk = memory.heldBy(owner) > bulkBytes
     this.#watchers++
     const missed = this.#publishedRevision + 1 - watcher.nextRevision
-    if (missed <= 0) this.#synced.add(watcher)
+    if (missed <= 0) this.#syncedFor(watcher).add(watcher)
     else this.#unsynced.add(watcher, missed <= maxLiveRevisions ? 'live' : 'replay')
+    return true
   }
 
   #unregister(watcher: Watcher): void {
+    const owner = identityOf(watcher.stream.client)
+    if (owner !== programClient) this.#options.memory.release(owner, memoryOf(watcher))
     this.#watchers--
-    if (watcher.state === 'synced') this.#synced.delete(watcher)
+    if (watcher.state === 'synced') this.#syncedFor(watcher).delete(watcher)
     else this.#unsynced.delete(watcher)
     watcher.state = 'ended'
   }

@@ -6,10 +6,12 @@ import type { Clock, Timer } from '../../base/time/clock.js'
 import type { ResponseHeader, WatchCreateRequest, WatchResponse } from '../../wire/index.js'
 import { HeldRequests } from './held-requests.js'
 import { afterAllKeys, type KeyInterval } from './interval-index.js'
-import { eventFilter, Watcher, type WatcherStream, type WatchKeys } from './watcher.js'
+import { eventFilter, keysOf, Watcher, type WatcherStream, type WatchKeys } from './watcher.js'
 
 const emptyRangeReason = 'mvcc: watcher range is empty'
 const duplicateIdReason = 'mvcc: duplicate watch ID provided on the WatchStream'
+export const tooManyWatchesReason =
+  'too many watches: cancel unused ones, or give the member more memory'
 const zeroByte = '\0'
 /** Delay before checking again on watchers that were still receiving events at a compaction. */
 const compactionRetryMs = 100
@@ -62,8 +64,11 @@ export interface StreamHost {
   /** Whether the watcher has received all of its events. */
   isSynced(watcher: Watcher): boolean
   header(revision: number): ResponseHeader
-  /** No event is sent before it returns, so that the `created` response can come first. */
-  register(watcher: Watcher): void
+  /**
+   * Returns false if its owner has no memory left for it. No event is sent before it returns, so
+   * that the `created` response can come first.
+   */
+  register(watcher: Watcher): boolean
   unregister(watcher: Watcher): void
   drained(stream: HubStream): void
   closed(stream: HubStream): void
@@ -178,7 +183,7 @@ export class HubStream implements WatchStream, WatcherStream {
   /** Cancels watches for which the client has lost read permission. */
   permissionsChanged(): void {
     for (const watcher of this.#watchers.values()) {
-      const rejection = this.#rejectionOf(watcher.keys, 'running')
+      const rejection = this.#rejectionOf(keysOf(watcher), 'running')
       if (rejection !== undefined) this.endWatch(watcher, rejection)
     }
   }
@@ -247,7 +252,6 @@ export class HubStream implements WatchStream, WatcherStream {
     revision: number,
   ): void {
     const watcher = new Watcher(this, request.watchId || this.#freeId(), {
-      keys: request,
       interval,
       filter: eventFilter(request.prevKv ?? false, request.filters),
       fragment: request.fragment ?? false,
@@ -255,8 +259,11 @@ export class HubStream implements WatchStream, WatcherStream {
       startRevision,
       nextRevision: startRevision === 0 ? revision + 1 : startRevision,
     })
+    if (!this.#host.register(watcher)) {
+      this.#reject(tooManyWatchesReason)
+      return
+    }
     this.#watchers.set(watcher.id, watcher)
-    this.#host.register(watcher)
     // Clients resume from this header's revision.
     this.send(createdResponse(this.#host.header(revision), watcher.id))
     if (watcher.progressNotify) this.#scheduleProgress()

@@ -1,4 +1,5 @@
 import type { ClientId } from '../../base/budgets/fair-queue.js'
+import { emptyBuffer, fromByteString } from '../../base/encoding/bytes.js'
 import {
   type Event,
   EventType,
@@ -29,18 +30,19 @@ export interface WatcherStream {
  */
 export type WatcherState = 'synced' | 'unsynced' | 'ended'
 
-/** The key range as given in the request. */
+/** A key range as a request gives it. */
 export type WatchKeys = Partial<Pick<WatchCreateRequest, 'key' | 'rangeEnd'>>
 
 /** One watch of a stream. */
 export class Watcher {
-  readonly keys: WatchKeys
   readonly interval: KeyInterval
   readonly filter: EventFilter
   readonly fragment: boolean
   readonly progressNotify: boolean
   /** As in the request: 0 means "from now on". */
   readonly startRevision: number
+  /** Its owner held many watches when it was created. */
+  isBulk = false
   state: WatcherState = 'unsynced'
   /**
    * The first unsent revision. To avoid per-event work, it is not updated while the watcher is
@@ -68,6 +70,7 @@ export class Watcher {
       Watcher,
       | 'stream'
       | 'id'
+      | 'isBulk'
       | 'state'
       | 'isIdle'
       | 'reportedRevision'
@@ -76,7 +79,6 @@ export class Watcher {
       | 'mergesRevisions'
     >,
   ) {
-    this.keys = options.keys
     this.interval = options.interval
     this.filter = options.filter
     this.fragment = options.fragment
@@ -85,6 +87,21 @@ export class Watcher {
     this.nextRevision = options.nextRevision
     this.reportedRevision = options.nextRevision - 1
   }
+}
+
+/** A watcher and its index entries, without its keys. */
+const watcherBytes = 768
+
+/** The memory of a watcher. An index has a second copy of its keys. */
+export function memoryOf({ interval: { start, end = '' } }: Watcher): number {
+  return watcherBytes + 2 * (start.length + end.length)
+}
+
+/** The request itself is not kept, because its keys refer to a socket's read buffer. */
+export function keysOf({ interval: { start, end } }: Watcher): WatchKeys {
+  const key = fromByteString(start)
+  if (end === undefined) return { key, rangeEnd: emptyBuffer }
+  return { key, rangeEnd: end === afterAllKeys ? Buffer.alloc(1) : fromByteString(end) }
 }
 
 export function rangeOf({ interval }: Watcher): KeyRange {

@@ -1,4 +1,5 @@
 import { errorMapping, memberServices } from '../../../src/api/grpc/index.js'
+import type { MemoryBudget } from '../../../src/base/budgets/memory-budget.js'
 import { silentLogger } from '../../../src/base/logging/logger.js'
 import { type Clock, systemClock } from '../../../src/base/time/clock.js'
 import type { Host } from '../../../src/net/rpc/host.js'
@@ -22,6 +23,7 @@ export interface ServeStoreOptions {
   readonly engine?: ReplaceableEngine
   /** Defaults to the system clock. */
   readonly clock?: Clock
+  readonly budget?: MemoryBudget
   /** Overrides for the default node, a single volatile leader. */
   readonly node?: Partial<OpenStoreOptions['node']>
 }
@@ -29,11 +31,12 @@ export interface ServeStoreOptions {
 const electionTimeoutMs = 100
 
 export async function serveStore(options: ServeStoreOptions): Promise<ServedStore> {
-  const { engine, clock = systemClock } = options
+  const { engine, budget, clock = systemClock } = options
   const store = await openMemberStore(
     {
       ...(engine === undefined ? {} : { engine }),
       clock,
+      budget,
       electionTimeoutMs,
     },
     options.node,
@@ -57,6 +60,7 @@ function makeHost(kind: HostKind, store: Bound<Store>): Host {
   const options = {
     ...memberServices({
       store,
+      budget: store.budget,
       versions: { api: '3.7.1', storage: '3.7.0' },
       clock: systemClock,
       electionTimeoutMs,

@@ -1,3 +1,4 @@
+import { SharedLimit } from '../../../src/base/budgets/shared-limit.js'
 import { WatchHub, type WatchHubOptions } from '../../../src/store/watch/watch-hub.js'
 import type { WatchStream } from '../../../src/store/watch/watch-stream.js'
 import { FakeClock } from '../../support/fake-clock.js'
@@ -18,6 +19,7 @@ export class WatchSetup {
   constructor(options: Partial<WatchHubOptions> = {}) {
     this.hub = new WatchHub({
       history: this.history,
+      memory: new SharedLimit(Number.POSITIVE_INFINITY),
       clock: this.clock,
       header: () => ({ clusterId: 7n, memberId: 8n, revision: 999_999, raftTerm: 2 }),
       progressIntervalMs,

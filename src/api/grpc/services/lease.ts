@@ -1,5 +1,8 @@
+import { identityOf } from '../../../base/budgets/fair-queue.js'
+import { SharedLimit } from '../../../base/budgets/shared-limit.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
+import { clientOf } from '../../../net/rpc/client-id.js'
 import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
 import type { Store } from '../../../store/store.js'
 import { LeaseService } from '../../../wire/generated/services.js'
@@ -8,11 +11,12 @@ import { callOptions, PacedSink, storeRoute } from '../call-options.js'
 
 /** etcdserverpb.Lease. */
 export function leaseRoutes(store: Store): Route[] {
+  const shared = new SharedLimit(maxInFlightOfAll)
   return [
     storeRoute(LeaseService.leaseGrant, (request, options) => store.leaseGrant(request, options)),
     storeRoute(LeaseService.leaseRevoke, (request, options) => store.leaseRevoke(request, options)),
     stream(LeaseService.leaseKeepAlive, (requests, sink, context) =>
-      keepAlive(store, requests, sink, context),
+      keepAlive(requests, new Renewals(store, sink, context, shared)),
     ),
     storeRoute(LeaseService.leaseTimeToLive, (request, options) =>
       store.leaseTimeToLive(request, options),
@@ -23,18 +27,17 @@ export function leaseRoutes(store: Store): Route[] {
 
 /** Maximum in-flight renewals per stream. At the limit, the stream stops reading. */
 const maxInFlight = 1024
+/** The same for all streams, besides one renewal of each. Far below the leader's queue for a quorum. */
+const maxInFlightOfAll = 8192
 
 /**
  * Sends one response per renewal, normally in order. Renewals share leadership confirmations.
  * Renewals of expired leases wait for the revocation without blocking others.
  */
 async function keepAlive(
-  store: Store,
   requests: AsyncIterable<LeaseKeepAliveRequest>,
-  sink: ResponseSink<LeaseKeepAliveResponse>,
-  context: CallContext,
+  renewals: Renewals,
 ): Promise<void> {
-  const renewals = new Renewals(store, sink, context)
   for await (const request of requests) {
     renewals.begin(request)
     if (!renewals.isReady) await renewals.ready()
@@ -46,10 +49,21 @@ class Renewals {
   readonly #store: Store
   readonly #context: CallContext
   readonly #sink: PacedSink<LeaseKeepAliveResponse>
+  readonly #shared: SharedLimit
+  readonly #identity: string
   #inFlight = 0
+  /** Whether a renewal is in flight that the shared limit had no room for. */
+  #isOverLimit = false
   #wake: () => void = () => {}
 
-  constructor(store: Store, sink: ResponseSink<LeaseKeepAliveResponse>, context: CallContext) {
+  constructor(
+    store: Store,
+    sink: ResponseSink<LeaseKeepAliveResponse>,
+    context: CallContext,
+    shared: SharedLimit,
+  ) {
+    this.#shared = shared
+    this.#identity = identityOf(clientOf(context.peer, context.caller.user))
     this.#store = store
     this.#context = context
     this.#sink = new PacedSink(sink, context.signal)
@@ -57,17 +71,22 @@ class Renewals {
 
   begin(request: LeaseKeepAliveRequest): void {
     this.#inFlight++
-    void this.#renew(request)
+    this.#isOverLimit = !this.#shared.tryTake(this.#identity, 1)
+    void this.#renew(request, this.#isOverLimit)
   }
 
   /** Whether another renewal may begin. */
   get isReady(): boolean {
-    return this.#inFlight < maxInFlight && !this.#sink.isFull
+    return this.#hasRoom && !this.#sink.isFull
+  }
+
+  get #hasRoom(): boolean {
+    return this.#inFlight < maxInFlight && !this.#isOverLimit
   }
 
   /** Resolves when another renewal may begin. */
   async ready(): Promise<void> {
-    await this.#until(() => this.#inFlight < maxInFlight)
+    await this.#until(() => this.#hasRoom)
     await this.#sink.ready()
   }
 
@@ -81,7 +100,7 @@ class Renewals {
   }
 
   /** The first failure aborts the stream, which also wakes the request loop. */
-  async #renew(request: LeaseKeepAliveRequest): Promise<void> {
+  async #renew(request: LeaseKeepAliveRequest, isOverLimit: boolean): Promise<void> {
     try {
       // The user's password may have changed since the stream opened.
       const { caller } = this.#context
@@ -92,6 +111,8 @@ class Renewals {
       const reason = known ? error : new MetastoreError('invariant-violated', messageOf(error))
       this.#context.abort(reason)
     }
+    if (isOverLimit) this.#isOverLimit = false
+    else this.#shared.release(this.#identity, 1)
     this.#inFlight--
     this.#wake()
   }

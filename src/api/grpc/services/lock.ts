@@ -7,6 +7,7 @@ import {
   proclaim,
   type QueueKey,
   readFirst,
+  type StoreCalls,
   watchFirst,
 } from '../../../client/concurrency/index.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
@@ -83,10 +84,15 @@ async function observe(
   sink: ResponseSink<LeaderResponse>,
   context: CallContext,
 ): Promise<void> {
-  const calls = callsAs(anonymous, store)
+  const options = callOptions(context)
+  const calls: StoreCalls = {
+    ...callsAs(anonymous, store),
+    // The client pays for the watch.
+    watch: (listener) => store.watch(listener, options),
+  }
   const paced = new PacedSink(sink, context.signal)
   for await (const { name } of requests) {
-    for await (const { revision, keyValue } of watchFirst(calls, name, callOptions(context))) {
+    for await (const { revision, keyValue } of watchFirst(calls, name, options)) {
       const header = { ...store.header(), revision }
       paced.send(LeaderResponse.create({ header, kv: keyValue }))
       await paced.ready()

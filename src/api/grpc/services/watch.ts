@@ -14,6 +14,7 @@ import {
 } from '../../../wire/index.js'
 import { PacedSink } from '../call-options.js'
 import { BudgetedWatchSink, WaitingEvents } from './budgeted-watch-sink.js'
+import { withEtcd3Release } from './etcd3-rejections.js'
 
 /** A client that reconnects sends all of its create requests at once. */
 const requestsPerTurn = 64
@@ -44,14 +45,26 @@ async function watch(
 ): Promise<void> {
   const paced = new PacedSink(sink, context.signal)
   const { caller, peer } = context
-  const watches = store.watch(paced, { caller, client: clientOf(peer, caller.user) })
+  let wantsProgress = false
+  const listener = withEtcd3Release(paced, context, () => wantsProgress)
+  const watches = store.watch(listener, { caller, client: clientOf(peer, caller.user) })
+  const unread = requests[Symbol.asyncIterator]()
   let served = 0
+  /** Not in the loop, which would keep the latest request and its keys while the stream is idle. */
+  const serveNext = ({ done, value: request }: IteratorResult<WatchRequest>): boolean => {
+    if (done) return false
+    wantsProgress = request.createRequest?.progressNotify ?? wantsProgress
+    // A progress request visits every watch of the stream.
+    served += request.progressRequest === undefined ? 1 : requestsPerTurn
+    serve(watches, request)
+    return true
+  }
   paced.onDrain(() => watches.drained())
   try {
-    for await (const request of requests) {
-      serve(watches, request)
+    while (await unread.next().then(serveNext)) {
       if (watches.backlog !== undefined) await watches.backlog
-      if (++served % requestsPerTurn !== 0) continue
+      if (served < requestsPerTurn) continue
+      served = 0
       // Create and cancel responses ignore backpressure, so pause reading requests instead.
       await paced.ready()
       await nextTurn()

@@ -1,0 +1,23 @@
+import type { CallContext } from '../../../net/rpc/call-context.js'
+import { tooManyWatchesReason, type WatchSink } from '../../../store/watch/index.js'
+
+/**
+ * etcd3 for Node creates one watch at a time. It reports a rejection, but then waits for that watch
+ * forever and creates no other. A second response, without `canceled`, releases it. Other clients
+ * would match that one to their next request, so it goes only to a client that looks like etcd3:
+ * it uses grpc-js, and asks for progress notifications.
+ */
+export function withEtcd3Release(
+  sink: WatchSink,
+  context: CallContext,
+  wantsProgress: () => boolean,
+): WatchSink {
+  if (!context.metadata('user-agent')?.includes('grpc-node-js/')) return sink
+  return {
+    send(response) {
+      const hasRoom = sink.send(response)
+      if (response.cancelReason !== tooManyWatchesReason || !wantsProgress()) return hasRoom
+      return sink.send({ ...response, canceled: false, cancelReason: '' })
+    },
+  }
+}
