@@ -10,7 +10,12 @@ import {
   LockService,
   WatchService,
 } from '../../../src/wire/generated/services.js'
-import { LockRequest, PutRequest, WatchCreateRequest, WatchRequest } from '../../../src/wire/index.js'
+import {
+  LockRequest,
+  PutRequest,
+  WatchCreateRequest,
+  WatchRequest,
+} from '../../../src/wire/index.js'
 import { unbound } from '../../support/bound-store.js'
 import { RawClient } from '../../support/raw-client.js'
 import { bytes } from '../../support/requests.js'
@@ -66,7 +71,9 @@ test('idle streams are charged to their user, and those of strangers to no user'
   const idle = leaveFree(streams, 110_000)
   const open = async (client: RawClient) => {
     const stream = client.open(WatchService.watch, client.metadata)
-    stream.send(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: bytes('a') }) }))
+    stream.send(
+      WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: bytes('a') }) }),
+    )
     await stream.until(() => stream.received.length > 0)
     return stream
   }
@@ -128,18 +135,18 @@ test("a flood of renewals waits, and leaves room for another client's", async ()
   const session = http2Connect(`http://${served.endpoint}`)
   onTestFinished(() => session.destroy())
   const headers = { ':method': 'POST', 'content-type': 'application/grpc' }
-  const floods = Array.from({ length: 8 }, () =>
+  const floods = Array.from({ length: 3 }, () =>
     session
       .request({ ...headers, ':path': LeaseService.leaseKeepAlive.path })
       .end(Buffer.alloc(7 * 1000, Buffer.of(0, 0, 0, 0, 2, 8, 1)))
       .resume(),
   )
-  await expect.poll(() => begun).toBeGreaterThan(6500)
+  await expect.poll(() => begun).toBeGreaterThan(1600)
   const other = served.client.open(LeaseService.leaseKeepAlive)
   other.send({ id: 2n })
   await other.at(0)
-  expect(begun).toBeLessThan(6600)
+  expect(begun).toBeLessThan(1650)
   renewed.resolve()
   await Promise.all(floods.map((flood) => once(flood, 'close')))
-  expect(begun).toBe(8000)
+  expect(begun).toBe(3000)
 })

@@ -1,4 +1,5 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import { FairBudget } from '../../../base/budgets/fair-budget.js'
 import { prefixEnd } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
@@ -37,16 +38,21 @@ export interface AdminOptions {
 /** Timeout for another member's status. */
 export const statusTimeoutMs = 1000
 
+/** A survey sends requests to every member, which must leave room for forwarded renewals. */
+const maxSurveys = 64
+
 /** metastore.v1.Admin. */
 export function adminRoutes(options: AdminOptions): Route[] {
+  const surveys = new FairBudget(maxSurveys)
   return [
     unary(AdminService.getRaftStatus, () => options.store.getRaftStatus()),
     storeRoute(AdminService.getClusterStatus, async (_request, call) => {
-      if (options.statuses === undefined) throw new MetastoreError('unimplemented')
+      const { statuses } = options
+      if (statuses === undefined) throw new MetastoreError('unimplemented')
       const reader = readerOf(options.store, call)
       if (options.store.gate.isOpen)
-        return shownTo(reader, await options.statuses.survey(call.signal))
-      const own = options.statuses.own()
+        return shownTo(reader, await surveys.run(1, call, () => statuses.survey(call.signal)))
+      const own = statuses.own()
       return shownTo(reader, { members: [own], problems: own.problems })
     }),
     storeRoute(AdminService.getPrefixSizes, (request, call) =>

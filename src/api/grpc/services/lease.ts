@@ -27,8 +27,8 @@ export function leaseRoutes(store: Store): Route[] {
 
 /** Maximum in-flight renewals per stream. At the limit, the stream stops reading. */
 const maxInFlight = 1024
-/** The same for all streams, besides one renewal of each. Far below the leader's queue for a quorum. */
-const maxInFlightOfAll = 8192
+/** The same for all streams, besides one renewal of each. Each event loop turn may serve this many. */
+const maxInFlightOfAll = 2048
 
 /**
  * Sends one response per renewal, normally in order. Renewals share leadership confirmations.
