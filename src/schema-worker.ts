@@ -9,17 +9,14 @@ import type { ThreadMemory } from './schema/thread-memory.js'
 invariant(parentPort !== null, 'this script runs in a worker thread')
 const port = parentPort
 const send = (message: WorkerMessage): void => port.postMessage(message)
-const { heapMebibytes, youngMebibytes, roomBytes }: ThreadMemory = workerData
-const limitBytes = (heapMebibytes + youngMebibytes) * 1024 * 1024
-/** Flags such as `--max-old-space-size` override a thread's limits. V8 then lets garbage pile up. */
-const isLimitIgnored = getHeapStatistics().heap_size_limit > limitBytes
+const { limitBytes, roomBytes }: ThreadMemory = workerData
 let isUsed = false
 let shortage: Shortage | undefined
 
+/** V8 does not know the limit, so the garbage of earlier checks can pile up until a restart. */
 function reserve(bytes: number): void {
   if (bytes > roomBytes) shortage = 'too-large'
-  else if (isUsed && isLimitIgnored && getHeapStatistics().used_heap_size + bytes > limitBytes)
-    shortage = 'heap-full'
+  else if (isUsed && getHeapStatistics().used_heap_size + bytes > limitBytes) shortage = 'heap-full'
   if (shortage !== undefined) throw new Error(shortage)
 }
 

@@ -31,6 +31,11 @@ export type CheckOutcome = Outcome & { readonly cpuMs: number }
 /** `schemaCheckMs` is CPU time, so that a busy machine does not reject valid writes. This is not. */
 const maxElapsedMs = 3 * schemaCheckMs
 const pollMs = 20
+/**
+ * V8's own limit is kept out of reach, and the heap is polled instead. A large allocation at that
+ * limit aborts the whole process, and flags such as `--max-old-space-size` override it.
+ */
+const headroomMebibytes = 1024
 
 /** One worker thread, which runs one check at a time. It keeps the process alive only then. */
 export class CheckThread {
@@ -44,14 +49,14 @@ export class CheckThread {
   #isStopped = false
 
   constructor(script: string, clock: Clock, memory: ThreadMemory) {
-    const { heapMebibytes, youngMebibytes } = memory
+    const { heapMebibytes, youngMebibytes, limitBytes } = memory
     const resourceLimits = {
-      maxOldGenerationSizeMb: heapMebibytes,
+      maxOldGenerationSizeMb: heapMebibytes + headroomMebibytes,
       maxYoungGenerationSizeMb: youngMebibytes,
       codeRangeSizeMb: 64,
     }
     this.#clock = clock
-    this.#limitBytes = (heapMebibytes + youngMebibytes) * 1024 * 1024
+    this.#limitBytes = limitBytes
     this.#worker = new Worker(script, { execArgv: [], resourceLimits, workerData: memory })
     this.#worker.on('message', (message) => this.#onMessage(message))
     this.#worker.on('error', ({ code, name }: NodeJS.ErrnoException) =>
@@ -111,7 +116,6 @@ export class CheckThread {
     await this.#worker.terminate()
   }
 
-  /** Also watches the heap, because flags such as `--max-old-space-size` override `resourceLimits`. */
   async #watch(
     start: NodeJS.CpuUsage,
     mustYield: (cpuMs: number) => boolean,

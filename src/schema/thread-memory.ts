@@ -17,6 +17,8 @@ export interface ThreadMemory {
   /** The old generation. */
   readonly heapMebibytes: number
   readonly youngMebibytes: number
+  /** Both generations. */
+  readonly limitBytes: number
   /** The part of the heap that is left for settings. */
   readonly roomBytes: number
   /** How to raise these, if that is possible. */
@@ -32,13 +34,16 @@ export function divideMemory(memory: SchemaMemory): { main: ThreadMemory; spare:
 
 function threadMemory(mebibytes: number, { maxHeapBytes }: SchemaMemory): ThreadMemory {
   const share = Math.round((mebibytes - nativeMebibytes) * heapFraction)
-  const allowed = Math.floor(maxHeapBytes / mebibyte)
+  // Reaching V8's limit can abort the process.
+  const allowed = Math.floor(maxHeapBytes / mebibyte / 2)
   const heapMebibytes = Math.min(share, allowed, maxHeapMebibytes)
   const remedy = allowed < share ? 'raise --max-old-space-size' : 'give the member more memory'
+  // V8 divides it into three spaces, each a power of two.
+  const youngMebibytes = heapMebibytes < 64 ? 3 : heapMebibytes < 192 ? 6 : 24
   return {
     heapMebibytes,
-    // V8 divides it into three spaces, each a power of two.
-    youngMebibytes: heapMebibytes < 64 ? 3 : heapMebibytes < 192 ? 6 : 24,
+    youngMebibytes,
+    limitBytes: (heapMebibytes + youngMebibytes) * mebibyte,
     roomBytes: (heapMebibytes - codeMebibytes) * mebibyte,
     remedy: heapMebibytes < maxHeapMebibytes ? remedy : undefined,
   }

@@ -25,7 +25,7 @@ test.each([
 
 test('the remedy names what limits the heap', () => {
   expect(threadsOf(512, 259 * mebibyte).main.remedy).toBe('give the member more memory')
-  expect(threadsOf(4096, 64 * mebibyte).main).toMatchObject({
+  expect(threadsOf(4096, 128 * mebibyte).main).toMatchObject({
     heapMebibytes: 64,
     remedy: 'raise --max-old-space-size',
   })

@@ -121,6 +121,13 @@ test('settings that need too much memory fail alone, and pass with more', async 
   expect(await Promise.all(both)).toEqual([0, 0])
 })
 
+test('one allocation far beyond the heap does not abort the process', async () => {
+  const schema = { additionalProperties: { uniqueItems: true, items: { type: 'integer' } } }
+  const a = JSON.stringify(Array.from({ length: 900_000 }, (_, index) => index * 101))
+  // The clock stands still, so nothing polls the heap.
+  expect(await start({ mebibytes: 128 }).check(checkOf(schema, { a }))).toBe(0)
+})
+
 test('the heap is limited under --max-old-space-size too', async () => {
   const script = join(import.meta.dirname, 'check-under-flag.ts')
   const options = ['--max-old-space-size=4096', '--import=tsx']

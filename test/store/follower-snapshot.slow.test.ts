@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { systemFileSystem } from '../../src/base/disk/file-system.js'
+import { inlineChecker } from '../../src/schema/inline-checker.js'
 import { MemoryEngine, ReplaceableLevelEngine } from '../../src/store/engine/index.js'
 import type { ReplicatedStore as Store } from '../../src/store/index.js'
 import { AlarmAction, AlarmType } from '../../src/wire/index.js'
@@ -21,6 +22,8 @@ class FileCluster implements AsyncDisposable {
   readonly fatal: Error[] = []
   /** The members that reported installing a snapshot. */
   readonly installed = new Set<bigint>()
+  /** The members whose schema checker has been told to free its memory. */
+  readonly freed = new Set<bigint>()
 
   private constructor(
     private readonly kind: 'memory' | 'level',
@@ -43,6 +46,7 @@ class FileCluster implements AsyncDisposable {
         engine,
         random: seededRandom(Number(id)),
         electionTimeoutMs: 500,
+        schemaChecker: { ...inlineChecker(), freeMemory: async () => void this.freed.add(id) },
         limits: { ...testLimits, quotaBytes: 2 ** 40 },
         logger: listeningLogger({
           'installed a snapshot from the leader': () => this.installed.add(id),
@@ -134,6 +138,7 @@ describe.each(['level', 'memory'] as const)('a follower restored from a snapshot
     expect(revisions()).toEqual(Array.from({ length: 301 }, (_, at) => at + 2))
     expect((await cluster.hashes()).size).toBe(1)
     expect(cluster.installed).toContain(lateId)
+    expect(cluster.freed).toContain(lateId)
     const { leases } = await late.leaseLeases()
     expect(leases.map(({ id }) => id)).toEqual([77n])
     const range = { key: bytes('key'), rangeEnd: bytes('kez'), countOnly: true }
