@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { RuleService } from '../../../../src/store/rules/rule-service.js'
 import { type HttpMember, serveHttp } from '../../../api/http/http-member.js'
 import { bytes } from '../../../support/requests.js'
 import { runLine } from '../../../support/run-command.js'
@@ -81,6 +82,20 @@ test('a dry run stops reading at the limit of a check', async () => {
   const value = Buffer.alloc(2 ** 20, 'x')
   for (let at = 0; at < 8; at++) await served.member.store.put({ key: bytes(`a/${at}`), value })
   expect(await run('schema set a/ ~/s.json --dry-run')).toEqual(failure(1, 'cannot check "a/"'))
+})
+
+test('two simultaneous commands keep both limits of a quota', async () => {
+  const { change } = RuleService.prototype
+  const bothHaveRead = Promise.withResolvers<void>()
+  using changes = vi.spyOn(RuleService.prototype, 'change')
+  changes.mockImplementation(async function (this: RuleService, ...request) {
+    if (changes.mock.calls.length === 2) bothHaveRead.resolve()
+    await bothHaveRead.promise
+    return change.apply(this, request)
+  })
+  await Promise.all([run('quota set data/ --bytes 500'), run('quota set data/ --writes 5')])
+  expect(changes).toHaveBeenCalledTimes(2)
+  expect(await json('quota list')).toMatchObject([{ bytes: 500, writesPerSecond: 5 }])
 })
 
 test('a full quota admits an undo, and instances names it once its margin is used up', async () => {
