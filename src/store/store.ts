@@ -309,10 +309,7 @@ export interface StorageStatus {
   readonly downgradeTarget: string | undefined
 }
 
-/**
- * The leases of each user.
- * @internal
- */
+/** The leases of each user. */
 export interface LeaseUsers {
   /** Needs no quorum unless it names a user. Empty unless some lease has a user. */
   usage(request: GetLeaseUsageRequest, options: CallerOptions): Promise<GetLeaseUsageResponse>
