@@ -4,9 +4,10 @@ import type { ByteString } from '../base/encoding/bytes.js'
 import { ruleLimits } from '../domain/rules/rule-limits.js'
 import type { SchemaCheck, SchemaRecheck, StoredSetting } from '../domain/rules/schema-checker.js'
 import { HeapEstimator } from './heap-estimate.js'
-import { overwrite, readTree, type SettingsTree } from './settings-tree.js'
+import { readTree, removeLeaf, type SettingsTree, setLeaf } from './settings-tree.js'
 
 const maxKeptBytes = 64 * 1024 * 1024
+const maxPatchedRemovals = 16
 
 /** The heap that checks may use. */
 export interface HeapRoom {
@@ -68,28 +69,31 @@ export class KeptSettings {
     let { heapBytes, storedBytes } = base
     const estimator = new HeapEstimator(prefix)
     const written: SizedSetting[] = []
-    let keepsKeys = true
+    const removed: ByteString[] = []
     for (const [key, value] of edits) {
       const before = settings.get(key)
       if (before?.value === value) continue
       const after = value === undefined ? undefined : withSize({ key, value }, estimator)
       heapBytes += (after?.heapBytes ?? 0) - (before?.heapBytes ?? 0)
       storedBytes += storedBytesOf(after) - storedBytesOf(before)
-      keepsKeys &&= before !== undefined && after !== undefined
-      if (after === undefined) settings.delete(key)
+      if (after === undefined) removed.push(key)
       else written.push(after)
     }
+    for (const key of removed) settings.delete(key)
     for (const setting of written) settings.set(setting.key, setting)
     if (settings.size > ruleLimits.settings || storedBytes > ruleLimits.settingsBytes)
       return undefined
     // The old values are still in the heap while the new ones are parsed.
-    const addedBytes = keepsKeys
-      ? written.reduce((sum, each) => sum + each.heapBytes, 0)
-      : heapBytes
+    const addedBytes = written.reduce((sum, each) => sum + each.heapBytes, 0)
     if (base.heapBytes + addedBytes > this.#room.capacityBytes) return undefined
     if (!this.#makeRoom(heapBytes)) return undefined
     this.#room.reserve(addedBytes)
-    const isPatched = keepsKeys && written.every((setting) => overwrite(base.tree, setting))
+    // Removing a leaf lists its folder, so many removals cost more than a new tree.
+    const isPatched =
+      removed.length <= maxPatchedRemovals &&
+      removed.every((key) => removeLeaf(base.tree, key)) &&
+      written.every((setting) => setLeaf(base.tree, setting))
+    if (!isPatched) this.#room.reserve(heapBytes)
     const tree = isPatched ? base.tree : readTree(prefix, [...settings.values()])
     this.#kept.set(prefix, { id, settings, tree, heapBytes, storedBytes })
     return tree

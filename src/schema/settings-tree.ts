@@ -57,17 +57,41 @@ export function readTree(importPrefix: ByteString, entries: readonly CheckedEntr
   return { violation: { key, message: describeProblems(problems, textOf(prefix)) } }
 }
 
-/** Gives a leaf another value. Returns false, and changes nothing, if the key is not a leaf. */
-export function overwrite(tree: SettingsTree, setting: StoredSetting): boolean {
-  if ('violation' in tree) return false
-  const name = textOf(setting.key.slice(tree.prefix.length))
-  if (tree.leaves.get(name)?.key !== setting.key) return false
+/** Adds or overwrites a leaf. Returns false, and changes nothing, if only {@link readTree} can tell the result. */
+export function setLeaf(tree: SettingsTree, setting: StoredSetting): boolean {
+  const { key, value } = setting
+  if ('violation' in tree || !isText(key) || !isTransferred(key, tree.prefix)) return false
+  const name = textOf(key.slice(tree.prefix.length))
+  if (nestKeys([[name, value]]).problems.length > 0) return false
   const folders = name.split('/')
   const last = folders.pop() ?? ''
-  const parent = folders.reduce((fields, folder) => fields[folder] as Fields, tree.object)
-  setField(parent, last, settingOf(setting.value))
+  if (folders.some((_, at) => tree.leaves.has(folders.slice(0, at + 1).join('/')))) return false
+  let parent = tree.object
+  for (const folder of folders) {
+    if (!Object.hasOwn(parent, folder)) setField(parent, folder, {})
+    parent = parent[folder] as Fields
+  }
+  const isFolder = Object.hasOwn(parent, last) && !tree.leaves.has(name)
+  if (isFolder) return false
+  setField(parent, last, settingOf(value))
   tree.leaves.set(name, setting)
   return true
+}
+
+/** Also removes the folders that it leaves empty. Returns false if the key is not a leaf. */
+export function removeLeaf(tree: SettingsTree, key: ByteString): boolean {
+  if ('violation' in tree) return false
+  const name = textOf(key.slice(tree.prefix.length))
+  if (tree.leaves.get(name)?.key !== key) return false
+  tree.leaves.delete(name)
+  removeField(tree.object, name.split('/'))
+  return true
+}
+
+function removeField(parent: Fields, [name = '', ...rest]: readonly string[]): void {
+  const folder = parent[name] as Fields
+  if (rest.length > 0) removeField(folder, rest)
+  if (rest.length === 0 || Object.keys(folder).length === 0) delete parent[name]
 }
 
 /** Most settings are ASCII, which needs no conversion. */

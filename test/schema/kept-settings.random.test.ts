@@ -54,11 +54,14 @@ test('edited settings equal those that are read whole', async () => {
   await fc.assert(property, { numRuns: cases(100) })
 })
 
-test('overwriting a key builds no new tree', () => {
+test('overwriting, adding and removing keys builds no new tree', () => {
   const kept = new KeptSettings()
   const tree = kept.read({ ...checkOf({}, { 'a/b': '1', c: '2' }), id: 0 })
   expect(kept.edit(recheckOf(0, [['p/a/b', '3']]))).toBe(tree)
   expect(tree).toMatchObject({ object: { a: { b: 3 }, c: 2 } })
+  const moved = recheckOf(1, Object.entries({ 'p/a/b': undefined, 'p/d/e': '4' }))
+  expect(kept.edit(moved)).toBe(tree)
+  expect(tree).toHaveProperty('object', { c: 2, d: { e: 4 } })
 })
 
 test('there is no verdict for an outdated or evicted base, or for a result that may be too large', async () => {
