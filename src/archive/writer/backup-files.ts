@@ -25,6 +25,11 @@ const floorShare = 0.3
 /** Record segments stop earlier, so that they leave room for keys. */
 const recordsFloorShare = 0.4
 
+/** The free space below which no record segment is stored. */
+export function bytesKeptForKeys({ totalBytes }: DiskSpace): number {
+  return Math.min(2 * maxFloorBytes, totalBytes * recordsFloorShare)
+}
+
 /** Describes the reserve of `disk` that a write would take from, given the room in `space`. */
 function reserveTaken(disk: DiskSpace, space: DiskSpace, bytes: number): string | undefined {
   const floorBytes = Math.min(maxFloorBytes, disk.totalBytes * floorShare)
@@ -49,7 +54,7 @@ export function backupFiles(
     if (ownDirectories.length === 0) return
     const directory = dirname(path)
     const disk = await inTurn(() => measureSpace(files, directory))
-    const keptBytes = Math.min(2 * maxFloorBytes, disk.totalBytes * recordsFloorShare)
+    const keptBytes = bytesKeptForKeys(disk)
     if (parseRecordRunName(basename(directory)) && disk.freeBytes - bytes < keptBytes) {
       const message = `the backup's disk is nearly full, and its last ${Math.ceil(keptBytes / mebibyte)} MiB are kept for keys; free some space`
       throw new MetastoreError('backup-failed', message)

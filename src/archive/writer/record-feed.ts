@@ -6,6 +6,7 @@ import type { RecordChunk, RecordCursor } from '../format/index.js'
 export interface FedPartition extends Pick<RecordCursor, 'groupId' | 'epoch' | 'term'> {
   /** `TOPIC/PARTITION` */
   readonly name: string
+  readonly topicId: number
   readonly isOffline: boolean
   /** Changes when the partition gets another leader or its leader restarts. Only then can an old disk rewind it. */
   readonly leaderRevision: number

@@ -5,6 +5,7 @@ import {
   withLinkedSource,
 } from '../../base/async/cancel-signal.js'
 import { Job, startJob } from '../../base/async/jobs.js'
+import type { DiskSpace } from '../../base/disk/file-system.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type Logger, RateLimitedLogger } from '../../base/logging/logger.js'
 import { type AgreedTime, type Clock, pause, withDeadline } from '../../base/time/clock.js'
@@ -12,8 +13,9 @@ import { type MergeTuning, mergeRecordRun, type Origin, RecordReader } from '../
 import { isTargetUnavailable } from '../target/index.js'
 import { lagSince } from './lag.js'
 import type { RecordCheck } from './record-check.js'
-import type { FedPartition, RecordFeed } from './record-feed.js'
+import type { FedPage, FedPartition, RecordFeed } from './record-feed.js'
 import { type RecordRunOptions, RecordRuns } from './record-run.js'
+import { RecordSpace } from './record-space.js'
 import { TargetCalls } from './target-calls.js'
 
 /** With pages of about 1 MiB, these two bound the writer's memory. */
@@ -36,6 +38,8 @@ export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'>, Agre
   readonly merge?: MergeTuning | undefined
   /** Undefined until the cluster has topics. */
   readonly feed: () => RecordFeed | undefined
+  /** Undefined for a target that has no limit. */
+  readonly targetSpace?: (() => Promise<DiskSpace | undefined>) | undefined
   /** Whether this member archives the records. */
   readonly isWriter: () => boolean
   /** Undefined while the keys need the target. */
@@ -63,6 +67,7 @@ export class RecordWriter {
   readonly #calls: TargetCalls
   readonly #warnings: RateLimitedLogger
   readonly #job: Job
+  readonly #space = new RecordSpace()
   #runs: RecordRuns | undefined
   /** The partitions in this writer's last round. */
   #known: GroupIds | undefined
@@ -258,6 +263,7 @@ export class RecordWriter {
   /** Gives every changed partition a page in turn, so that a long backlog delays no other. Returns those that are complete. */
   async #archive(feed: RecordFeed, runs: RecordRuns): Promise<GroupIds> {
     const { clock, dateMs, intervalMs, origin } = this.#options
+    await this.#measureSpace()
     await this.#options.readClocks?.()
     const [startMs, keysMs] = [clock.nowMs(), this.#options.keysMs()]
     this.#roundMs = startMs
@@ -295,13 +301,15 @@ export class RecordWriter {
         return { each, page }
       })
       for (const { each, page } of await Promise.all(reading)) {
-        if (page === undefined) seenMs.delete(each.groupId)
-        else
-          this.#noteGap(
-            each,
-            await runs.add(each.groupId, page, this.#known?.has(each.groupId) === false),
-          )
-        if (page?.isLast === false) queue.push(each)
+        if (page === undefined || !this.#hasRoomFor(each, page)) {
+          seenMs.delete(each.groupId)
+          continue
+        }
+        this.#noteGap(
+          each,
+          await runs.add(each.groupId, page, this.#known?.has(each.groupId) === false),
+        )
+        if (!page.isLast) queue.push(each)
       }
       if (runs.pendingBytes >= segmentBytes) await runs.flush()
     }
@@ -317,6 +325,21 @@ export class RecordWriter {
     const ends = this.#ends(feed.partitions())
     if ((await feed.findChanged(ends, this.#closing)).length === 0) this.#behindMs = undefined
     return saved
+  }
+
+  async #measureSpace(): Promise<void> {
+    const { targetSpace } = this.#options
+    if (targetSpace !== undefined)
+      this.#space.measured(await this.#calls.run(timeoutMs, targetSpace))
+  }
+
+  #hasRoomFor({ topicId, name: partition }: FedPartition, { batches }: FedPage): boolean {
+    if (batches.length === 0 || this.#space.admit(topicId, batches)) return true
+    this.#warnings.warn(
+      "cannot archive a topic's records: the backup's disk is nearly full, and the rest is kept for keys and other topics; free some space",
+      { partition },
+    )
+    return false
   }
 
   #noteGap({ name: partition }: FedPartition, records: number): void {

@@ -26,9 +26,16 @@ const copies = 2
 
 /**
  * How many margins each kind of write must leave free. Records stop before keys, and a follower
- * still accepts the records that a leader with a similar disk has just accepted.
+ * still accepts the records that a leader with a similar disk has just accepted. Between `records`
+ * and `rationed-records`, each topic gets only a share.
  */
-const margins = { records: 3, 'replicated-records': 2, 'transferred-records': 1.5, keys: 1 }
+const margins = {
+  records: 3,
+  'rationed-records': 2.25,
+  'replicated-records': 2,
+  'transferred-records': 1.5,
+  keys: 1,
+}
 
 export type Growth = keyof typeof margins
 
@@ -71,6 +78,8 @@ export interface SpaceGuard {
   readonly isNearlyFull: boolean
   /** Whether this kind of data must stop growing. */
   isLow(growth: Growth): boolean
+  /** How much this kind of data may still grow. Negative if it {@link isLow}. */
+  spareBytes(growth: Growth): number
   /** Accounts for a write of `bytes`. Returns false if it would leave too little space. */
   admit(growth: Growth, bytes: number): boolean
   /** Declares that the engine is stored as snapshots. `writtenBytes` belong to an unfinished one. */
@@ -84,6 +93,7 @@ export const unguarded: SpaceGuard = {
   isNearlyFull: false,
   trackSnapshots: () => {},
   isLow: () => false,
+  spareBytes: () => Number.POSITIVE_INFINITY,
   admit: () => true,
   releaseReserve: () => Promise.resolve(false),
 }
@@ -183,11 +193,15 @@ export class DiskGuard implements SpaceGuard {
   }
 
   isLow(growth: Growth): boolean {
-    return this.freeBytes < margins[growth] * this.#marginBytes
+    return this.spareBytes(growth) < 0
+  }
+
+  spareBytes(growth: Growth): number {
+    return this.freeBytes - margins[growth] * this.#marginBytes
   }
 
   admit(growth: Growth, bytes: number): boolean {
-    const spareBytes = this.freeBytes - margins[growth] * this.#marginBytes
+    const spareBytes = this.spareBytes(growth)
     const maxAgeMs = spareBytes < ampleBytes || this.#polling === undefined ? freshMs : 2 * pollMs
     if (this.#options.clock.nowMs() - this.#measuredMs >= maxAgeMs) void this.#measure()
     const fits = spareBytes >= 0 && this.#space.freeBytes >= copies * bytes + this.#marginBytes / 2

@@ -1,4 +1,5 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
 import type { MemberId, Message } from '../raft/index.js'
 
 /** Raft's InstallSnapshot message. The chunks are sent separately. */
@@ -125,10 +126,15 @@ export interface Transport {
   ): Promise<void>
   /**
    * Sends a request to another member and resolves with the response. A failed request may still
-   * have been handled.
+   * have been handled. Requests that wait for a slot take turns by `client`.
    * @throws MetastoreError the remote error, or `no-leader` if the member is unreachable
    */
-  sendRequest(to: MemberId, request: Buffer, signal: CancelSignal): Promise<Buffer>
+  sendRequest(
+    to: MemberId,
+    request: Buffer,
+    signal: CancelSignal,
+    client?: ClientId,
+  ): Promise<Buffer>
   /** Stops receiving, and cancels all requests and snapshots. Idempotent. */
   close(): Promise<void>
 }

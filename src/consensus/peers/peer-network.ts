@@ -4,6 +4,7 @@ import {
   withLinkedSource,
 } from '../../base/async/cancel-signal.js'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { parseSocketUrl, serverNameOf } from '../../base/network/socket-url.js'
@@ -218,13 +219,18 @@ class GroupTransport implements Transport {
     )
   }
 
-  async sendRequest(to: MemberId, payload: Buffer, signal: CancelSignal): Promise<Buffer> {
+  async sendRequest(
+    to: MemberId,
+    payload: Buffer,
+    signal: CancelSignal,
+    client?: ClientId,
+  ): Promise<Buffer> {
     const { groupId, settings } = this.#options
     if (payload.length >= settings.maxMessageBytes) throw new MetastoreError('request-too-large')
     const slots = this.#requestSlots.get(to) ?? new FairBudget(settings.maxPendingRequests)
     this.#requestSlots.set(to, slots)
     return this.#untilClosed(signal, (source) =>
-      slots.run(1, { signal: source }, () => {
+      slots.run(1, { signal: source, client }, () => {
         if (source.aborted) throw source.reason
         return new OutgoingRequest(this.#peer(to), groupId, payload, source).response
       }),

@@ -82,7 +82,7 @@ function partitioned(transport: Transport, reaches: (from: MemberId) => boolean)
     start: (receiver) => transport.start(receiving(receiver)),
     send: (messages) => transport.send(messages),
     sendSnapshot: (request, pieces, signal) => transport.sendSnapshot(request, pieces, signal),
-    sendRequest: (to, request, signal) => transport.sendRequest(to, request, signal),
+    sendRequest: (...request) => transport.sendRequest(...request),
     close: () => transport.close(),
   }
 }

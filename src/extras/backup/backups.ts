@@ -6,6 +6,7 @@ import { ContinuousBackup, findOwnBases } from '../../archive/writer/index.js'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { startJob } from '../../base/async/jobs.js'
 import { program } from '../../base/caller.js'
+import { measureSpace } from '../../base/disk/file-system.js'
 import { hasCode, messageOf } from '../../base/errors/errors.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { BackupConfiguration } from '../../member/configuration/index.js'
@@ -266,7 +267,7 @@ export class Backups {
 
   #openContinuous(): ContinuousBackup | undefined {
     const { configuration, store, identity, peers } = this.#data
-    const { clock, random, logger, tuning } = this.#data.environment
+    const { clock, disk, random, logger, tuning } = this.#data.environment
     const { continuous, everyMs, includesRecords } = this.#configuration
     if (continuous === undefined || store.appliedLog === undefined) return undefined
     return new ContinuousBackup({
@@ -276,6 +277,8 @@ export class Backups {
       feed: () => this.#topics?.feed,
       checkRecords: (name, signal) => checkStoredRecords(this.#target, name, signal),
       target: this.#target,
+      targetSpace: async () =>
+        this.#target.inspect?.((path) => measureSpace(disk.fileSystem, path)),
       log: store.appliedLog,
       store,
       clusterId: identity.clusterId,

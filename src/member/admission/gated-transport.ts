@@ -1,4 +1,5 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
 import type {
   PeerMessage,
   PeerReceiver,
@@ -56,8 +57,13 @@ export class GatedTransport implements Transport {
     return this.#inner.sendSnapshot(request, chunks, signal, onProgress)
   }
 
-  sendRequest(to: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {
-    const send = (): Promise<Buffer> => this.#inner.sendRequest(to, request, signal)
+  sendRequest(
+    to: bigint,
+    request: Buffer,
+    signal: CancelSignal,
+    client?: ClientId,
+  ): Promise<Buffer> {
+    const send = (): Promise<Buffer> => this.#inner.sendRequest(to, request, signal, client)
     return this.#gate.isOpenTo(to) ? send() : this.#gate.openTo(to, signal).then(send)
   }
 

@@ -1,8 +1,9 @@
 import { messageOf } from '../../base/errors/errors.js'
 import { isError } from '../../base/runtime/realm.js'
-import { type RecoverySources, Topics } from '../../topics/controller/index.js'
+import { type RecoverySources, Topics, topicIdOf } from '../../topics/controller/index.js'
 import type { PartitionGroups } from '../../topics/partitions/index.js'
 import { AlarmType } from '../../wire/index.js'
+import { availableMemory } from '../open/available-memory.js'
 import type { OpenedData } from '../open/open-data.js'
 import { heldProblems, partitionProblems, singleCopyProblems } from '../report/local-problems.js'
 import { startsEmpty } from '../startup.js'
@@ -37,6 +38,7 @@ export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
     logger,
     counts: work.topics,
     heapBytes: data.environment.heapBytes,
+    memoryBytes: availableMemory(data),
     maxReplicas: data.configuration.maxPartitionReplicas,
     brokerTimeoutSeconds: Math.ceil(timeoutMs / 1000),
     openBackup: storage && (() => disk.openTopicsBackup(`${storage.directory}/topics-backup`)),
@@ -46,7 +48,7 @@ export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
 
 async function openPartitions(data: OpenedData, isNew: boolean): Promise<PartitionGroups> {
   const { environment, fatalErrors, identity, peers, storage } = data
-  const { clock, random, tuning } = environment
+  const { clock, random, tuning, heapBytes = Number.POSITIVE_INFINITY } = environment
   const logger = environment.logger.with({ caller: 'member/serve/open-topics.ts' })
   const { openPartitionGroups } =
     tuning?.partitions ?? (await import('../../topics/partitions/index.js'))
@@ -65,6 +67,9 @@ async function openPartitions(data: OpenedData, isNew: boolean): Promise<Partiti
       logger,
     },
     space: data.space.log,
+    unflushedBytes: data.store.budget.capacity / 8,
+    producerBytes: Math.min(availableMemory(data) / 8, heapBytes / 3),
+    topicIdOf,
     hasSpaceAlarm: () =>
       data.store.storageStatus().alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE),
     logger,

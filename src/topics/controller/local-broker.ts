@@ -1,5 +1,6 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Job } from '../../base/async/jobs.js'
+import type { ClientId } from '../../base/budgets/fair-queue.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import type { Transport } from '../../consensus/driver/index.js'
@@ -154,12 +155,17 @@ export class LocalBroker {
   }
 
   /** Sends a request to a broker, possibly this member. See {@link BrokerCalls.ask}. */
-  ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
+  ask(
+    memberId: bigint,
+    request: Partial<BrokerRequest>,
+    signal: CancelSignal,
+    client?: ClientId,
+  ): Promise<Buffer> {
     if (memberId === this.memberId) return this.#handle(request, signal)
     const waitMs = (request.read ?? request.wait)?.waitMs ?? 0
     return waitMs > 0
-      ? this.#askLongPoll(memberId, request, waitMs, signal)
-      : this.#calls.ask(memberId, request, signal)
+      ? this.#askLongPoll(memberId, request, waitMs, signal, client)
+      : this.#calls.ask(memberId, request, signal, client)
   }
 
   /** Waiting for a slot could take as long as another reader's poll, so the excess polls briefly. */
@@ -168,6 +174,7 @@ export class LocalBroker {
     request: Partial<BrokerRequest>,
     waitMs: number,
     signal: CancelSignal,
+    client: ClientId | undefined,
   ): Promise<Buffer> {
     const polls = this.#longPolls
     const count = polls.get(memberId) ?? 0
@@ -175,11 +182,11 @@ export class LocalBroker {
       await pause(this.#context.clock, Math.min(waitMs, shortPollMs), signal)
       const read = request.read && { ...request.read, waitMs: 1 }
       const wait = request.wait && { ...request.wait, waitMs: 1 }
-      return this.#waitingReads.ask(memberId, { ...request, read, wait }, signal)
+      return this.#waitingReads.ask(memberId, { ...request, read, wait }, signal, client)
     }
     polls.set(memberId, count + 1)
     try {
-      return await this.#waitingReads.ask(memberId, request, signal)
+      return await this.#waitingReads.ask(memberId, request, signal, client)
     } finally {
       polls.set(memberId, (polls.get(memberId) ?? 1) - 1)
     }

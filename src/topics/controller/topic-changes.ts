@@ -1,5 +1,5 @@
 import { type CancelSignal, withLinkedSource } from '../../base/async/cancel-signal.js'
-import { essentialTopicController, topicController } from '../../base/caller.js'
+import { type Caller, essentialTopicController, topicController } from '../../base/caller.js'
 import { excerpt } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
@@ -34,6 +34,7 @@ import {
   allHostsOf,
   deletionKey,
   encodeDeletion,
+  encodeTopic,
   groupIdOf,
   hostsOf,
   leadersOf,
@@ -101,7 +102,10 @@ export class TopicChanges {
     }
     const isSingleCopyChosen = request.replicationFactor === 1
     const planned = { ...(await this.#plan(demandOf(request), options)), isSingleCopyChosen }
-    if (request.dryRun) return CreateTopicResponse.create(await catalog.preview(planned, options))
+    if (request.dryRun) {
+      this.#limits.requireRoom(planned, undefined, options)
+      return CreateTopicResponse.create(await catalog.preview(planned, options))
+    }
     const stored = await this.#addMetadata(planned, options)
     // The topic was created concurrently, or a broker was unregistered or got other replicas.
     if (stored === undefined) return this.create(request, options, deadlineMs)
@@ -152,7 +156,7 @@ export class TopicChanges {
     const added = { ...spec, partitions: wanted - present, mayStartShort: true, dryRun: false }
     const { partitions } = await this.#plan(added, options)
     const larger = { ...stored, partitions: [...stored.partitions, ...partitions] }
-    const modRevision = await this.#limits.write(larger, stored, options)
+    const modRevision = await this.#update(larger, stored, options)
     if (modRevision === undefined) return this.createPartitions(request, options, deadlineMs)
     const failures: string[] = []
     try {
@@ -178,7 +182,7 @@ export class TopicChanges {
       else config.set(name, number)
     }
     const altered = { ...stored, config }
-    const modRevision = await this.#limits.write(altered, stored, options, essentialTopicController)
+    const modRevision = await this.#update(altered, stored, options, essentialTopicController)
     if (modRevision === undefined) return this.alterConfig(request, options)
     const { header, topic } = await this.#parts.catalog.get(
       { name: stored.name, topicId: stored.id },
@@ -203,7 +207,7 @@ export class TopicChanges {
         targetOf(stored, each, known.brokers, voters),
       ]),
     )
-    const modRevision = await this.#limits.write(withMoves(stored, targets), stored, options)
+    const modRevision = await this.#update(withMoves(stored, targets), stored, options)
     if (modRevision === undefined) return this.reassign(request, options)
     return ReassignPartitionsResponse.create({ header: store.header() })
   }
@@ -245,6 +249,17 @@ export class TopicChanges {
       throw this.#limits.exceeded(name, spec.partitions * spec.replicationFactor, brokers)
     const empty = { id: 0, modRevision: 0, moves: new Map(), leaving: new Map(), config: new Map() }
     return { ...empty, name, replicationFactor, partitions }
+  }
+
+  /** Like {@link ReplicaLimits.write}, but a request that changes nothing takes no space. */
+  async #update(
+    topic: TopicMetadata,
+    stored: TopicMetadata,
+    options: CallerOptions,
+    writer?: Caller,
+  ): Promise<number | undefined> {
+    if (encodeTopic(topic).equals(encodeTopic(stored))) return stored.modRevision
+    return this.#limits.write(topic, stored, options, writer)
   }
 
   /** Returns the stored metadata, or undefined if it changed concurrently. */

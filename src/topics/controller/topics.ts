@@ -45,6 +45,7 @@ import { AppendOrder, type OrderOptions } from './routing/append-order.js'
 import type { RecordArchive } from './routing/archive-flush.js'
 import { BackupFeed } from './routing/backup-feed.js'
 import { PartitionCalls } from './routing/partition-calls.js'
+import { PendingMemory } from './routing/pending-memory.js'
 import { indexesOf } from './routing/record-waits.js'
 import { admitCreation, callTimeoutMs, TopicChanges } from './topic-changes.js'
 
@@ -61,6 +62,7 @@ export interface TopicsOptions {
   readonly counts: TopicCounts
   /** See {@link replicaCapacity}. */
   readonly heapBytes?: number | undefined
+  readonly memoryBytes?: number | undefined
   readonly maxReplicas?: number | undefined
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
@@ -103,6 +105,8 @@ export class Topics {
   readonly #options: TopicsOptions
   readonly #warnings: RateLimitedLogger
   readonly #appendOrder: AppendOrder
+  readonly #waitingReads: PendingMemory
+  readonly #pendingBatches: PendingMemory
   #work: Promise<Work> | undefined
   #isClosed = false
 
@@ -113,6 +117,8 @@ export class Topics {
     const logger = options.logger.with({ caller: 'topics/controller/topics.ts' })
     this.#warnings = new RateLimitedLogger(logger, clock)
     this.#appendOrder = new AppendOrder(clock)
+    this.#waitingReads = new PendingMemory('waiting reads', store.budget.capacity / 2)
+    this.#pendingBatches = new PendingMemory('pending batches', store.budget.capacity / 4)
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
     store.cluster.beforeRemoval(async (id, signal) => {
@@ -191,15 +197,19 @@ export class Topics {
       throw new MetastoreError('request-too-large', message)
     }
     const { partitions } = await this.#begin()
-    return batches.map(({ partition, records, producerId, sequence }) => {
+    const memory = this.#pendingBatches.admit(batches.length, options)
+    const outcomes = batches.map(({ partition, records, producerId, sequence }) => {
       const request = { topic, topicId, partition, records, producerId, sequence }
       return this.#appendOrder.append(request, () => partitions.append(request, admitted), options)
     })
+    void Promise.allSettled(outcomes).then(() => memory[Symbol.dispose]())
+    return outcomes
   }
 
   /** See {@link PartitionCalls.read}. */
   async read(request: ReadRequest, options: CallerOptions): Promise<ReadResponse> {
     const admitted = await this.#admit('read', [request.topic], options)
+    using _ = request.waitMs > 0 ? this.#waitingReads.admit(1, options) : undefined
     const found = await (await this.#begin()).partitions.read(request, admitted)
     this.#requireStillReadable(request.topic, options)
     return found
@@ -208,6 +218,7 @@ export class Topics {
   /** See {@link PartitionCalls.follow}. */
   async *follow(request: ReadRequest, options: CallerOptions): AsyncGenerator<ReadResponse, void> {
     const admitted = await this.#admit('read', [request.topic], options)
+    using _ = this.#waitingReads.admit(1, options)
     for await (const found of (await this.#begin()).partitions.follow(request, admitted)) {
       this.#requireStillReadable(request.topic, options)
       if (found.records.length > 0) yield found
@@ -226,6 +237,7 @@ export class Topics {
       const denied = this.#forbidden(names, options)
       return { ready: indexesOf(request.partitions, ({ topic }) => denied.has(topic)) }
     }
+    using _ = this.#waitingReads.admit(request.partitions.length, options)
     return { ready: await (await this.#begin()).partitions.wait(request, admitted) }
   }
 
@@ -356,8 +368,8 @@ export class Topics {
 
   async #open(): Promise<Work> {
     const { store, network, clock, logger, counts, brokerTimeoutSeconds } = this.#options
-    const { openGroups, openBackup: open, heapBytes, maxReplicas } = this.#options
-    const capacity = replicaCapacity(heapBytes, maxReplicas)
+    const { openGroups, openBackup: open, heapBytes, maxReplicas, memoryBytes } = this.#options
+    const capacity = replicaCapacity(heapBytes, maxReplicas, memoryBytes)
     const groups = await openGroups()
     const { sources } = this.#options
     const warnings = this.#warnings

@@ -13,6 +13,7 @@ import type { ReplicaDamage } from './damage.js'
 import { GroupPeers } from './group-peers.js'
 import { PartitionSpace, type PartitionSpaceOptions } from './partition-space.js'
 import { heartbeatGroupId, Presence } from './presence.js'
+import { ProducerMemory } from './producer-memory.js'
 import type { ClockSteps } from './records/clock-steps.js'
 import { openClockSteps } from './records/clock-steps-file.js'
 import type { ExportRange } from './records/record-export.js'
@@ -40,6 +41,7 @@ import {
   type RemovalReason,
   type StoredReplica,
 } from './storage.js'
+import { UnflushedRecords } from './unflushed-records.js'
 
 export interface PartitionGroup {
   /** Greater than 1 and never reused. */
@@ -65,6 +67,12 @@ export interface PartitionGroupsOptions extends PartitionSpaceOptions, AgreedTim
   readonly random: Random
   /** If undefined, data is kept in memory only. */
   readonly storage?: PartitionStorageOptions | undefined
+  /** The memory for unflushed records, above which partitions are flushed. */
+  readonly unflushedBytes?: number | undefined
+  /** The memory for deduplication. Unlimited by default. */
+  readonly producerBytes?: number | undefined
+  /** The groups of a topic use one share of the disk and the memory. By default, each has its own. */
+  readonly topicIdOf?: (groupId: bigint) => number
   /** Called on a fatal error. */
   readonly onFatal: (error: unknown) => void
   readonly logger?: Logger | undefined
@@ -73,8 +81,6 @@ export interface PartitionGroupsOptions extends PartitionSpaceOptions, AgreedTim
 }
 
 const tickMs = 100
-/** Limit on unflushed records across all groups. */
-const maxNewBytes = 64 * 1024 * 1024
 
 /**
  * Opens the storage. Groups must be started explicitly.
@@ -109,6 +115,8 @@ export class PartitionGroups {
   readonly #listeners = new Set<LeaderListener>()
   readonly #conditionListeners = new Set<ConditionListener>()
   readonly #space: PartitionSpace
+  readonly #unflushed: UnflushedRecords
+  readonly #producerMemory: ProducerMemory
   readonly #dates: ClockSteps
   readonly #presence: Presence
   readonly #ticker: Ticker
@@ -125,6 +133,8 @@ export class PartitionGroups {
     const { memberId, random, clock } = options
     this.#options = options
     this.#space = space
+    this.#unflushed = new UnflushedRecords(options.unflushedBytes)
+    this.#producerMemory = new ProducerMemory(options.producerBytes)
     this.#dates = dates
     space.stall.listen({
       stalled: (error) => this.#retireAll(error),
@@ -416,7 +426,7 @@ export class PartitionGroups {
 
   #startReplica(group: PartitionGroup, stored: StoredReplica, sources?: RebuildSources): Replica {
     const { id, replicas } = group
-    const { memberId, clock, random } = this.#options
+    const { memberId, clock, random, topicIdOf = Number } = this.#options
     invariant(!this.#replicas.has(id), 'a group has one replica on a member')
     const replica = new Replica({
       groupId: id,
@@ -443,6 +453,9 @@ export class PartitionGroups {
       },
       onReplicasChange: () => this.#peers.changed(id),
       space: this.#space,
+      topicId: topicIdOf(id),
+      producerMemory: this.#producerMemory,
+      unflushed: this.#unflushed,
       onFailure: this.#options.onFatal,
     })
     this.#replicas.set(id, replica)
@@ -492,18 +505,9 @@ export class PartitionGroups {
       if (isSpaceLow) replica.checkpointer.freeRemoved()
       newBytes += replica.checkpointer.newBytes
     }
-    if (newBytes > maxNewBytes) this.#makeCheckpoints(newBytes)
-  }
-
-  /** Bounds total memory by checkpointing the largest groups first. */
-  #makeCheckpoints(newBytes: number): void {
-    let excess = newBytes - maxNewBytes / 2
-    const checkpointers = [...this.#replicas.values()].map(({ checkpointer }) => checkpointer)
-    for (const checkpointer of checkpointers.sort((one, other) => other.newBytes - one.newBytes)) {
-      if (excess <= 0) return
-      excess -= checkpointer.newBytes
-      void checkpointer.makeCheckpoint()
-    }
+    const checkpointers = this.#replicas.values().map(({ checkpointer }) => checkpointer)
+    this.#unflushed.update(newBytes, checkpointers)
+    this.#producerMemory.recount(this.#replicas.values())
   }
 
   #peersOf(id: bigint): MemberId[] {

@@ -1,4 +1,5 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
+import { Shares } from '../../base/budgets/shares.js'
 import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
@@ -7,13 +8,20 @@ import type { MemberId } from '../../consensus/raft/index.js'
 import { WriteStall } from '../../consensus/wal/write-stall.js'
 import { heartbeatGroupId } from './presence.js'
 import { encodeRemoval } from './records/record-batch.js'
+import type { ReplicaState } from './replica/replica-state.js'
 
-/** A request to the heartbeat group. */
-const lowSpaceNotice = Buffer.from('low-space')
+/** The room of a member whose space is not short. */
+const ample = Number.POSITIVE_INFINITY
 const noticeIntervalMs = 500
 const noticeValidMs = 3 * noticeIntervalMs
 /** Any entry with records is larger. */
 const removalBytes = encodeRemoval({ from: 0, to: 0, bytes: 0 }).length
+
+/** A peer's request to the heartbeat group, which says that its space is short. */
+interface Notice {
+  readonly roomBytes: number
+  readonly untilMs: number
+}
 
 export interface PartitionSpaceOptions {
   /** Provides a transport per group. */
@@ -30,8 +38,9 @@ export class PartitionSpace {
   readonly stall: WriteStall
   readonly #options: PartitionSpaceOptions
   readonly #guard: SpaceGuard
-  /** When each peer's last notice expires. */
-  readonly #lowUntilMs = new Map<MemberId, number>()
+  readonly #notices = new Map<MemberId, Notice>()
+  /** What each topic has appended here since space became short. */
+  readonly #shares = new Shares<number>('scarce')
   readonly #notifying = new Set<MemberId>()
   readonly #closing = new CancelSource()
   #heartbeats: Transport | undefined
@@ -44,30 +53,34 @@ export class PartitionSpace {
   }
 
   /**
-   * Accounts for an append to a partition that this member leads.
+   * Accounts for an append to a partition that this member leads. While space is short, each topic
+   * gets a share of the rest, so that the one that fills the disks stops first.
    * @throws MetastoreError `no-space` unless this member and a majority have room for it
    */
-  admitAppend(
-    records: readonly Uint8Array[],
-    replica: { readonly replicas: readonly MemberId[] },
-  ): void {
+  admitAppend(topicId: number, bytes: number, replica: Pick<ReplicaState, 'replicas'>): void {
     if (this.#options.hasSpaceAlarm?.() === true) throw new MetastoreError('no-space')
-    const bytes = records.reduce((sum, { length }) => sum + length, 0)
-    if (this.#lowUntilMs.size > 0 && !this.#majorityHasRoom(replica.replicas)) {
-      throw noRoom('the disks of its followers are')
-    }
-    if (!this.#guard.admit('records', bytes)) throw noRoom('the disk of its leader is')
+    const ownRoom = this.#roomBytes
+    const room = Math.min(ownRoom, this.#roomOfMajority(replica))
+    const isInShare = room === ample || this.#shares.take(topicId, bytes, room)
+    // A rejected append, too, makes the guard look for new space.
+    if (this.#guard.admit('rationed-records', isInShare ? bytes : 0) && isInShare) return
+    const subject = room < ownRoom ? 'the disks of its followers are' : 'the disk of its leader is'
+    const rule = room > 0 && !isInShare ? ', and the topic has used its share of the rest' : ''
+    const message = `no space for the partition's records: ${subject} almost full${rule}; delete a topic, lower its retention or free disk space`
+    throw new MetastoreError('no-space', message)
   }
 
   /** Call on every tick. Returns true at intervals while this member's space is short. */
   tick(peers: ReadonlySet<MemberId>): boolean {
     const nowMs = this.#options.clock.nowMs()
-    for (const [peer, untilMs] of this.#lowUntilMs) {
-      if (untilMs <= nowMs) this.#lowUntilMs.delete(peer)
+    for (const [peer, { untilMs }] of this.#notices) {
+      if (untilMs <= nowMs) this.#notices.delete(peer)
     }
-    if (nowMs < this.#nextNoticeMs || !this.#guard.isLow('records')) return false
+    const room = this.#roomBytes
+    if (room === ample && this.#notices.size === 0) this.#shares.clear()
+    if (nowMs < this.#nextNoticeMs || room === ample) return false
     this.#nextNoticeMs = nowMs + noticeIntervalMs
-    for (const peer of peers) void this.#notify(peer)
+    for (const peer of peers) void this.#notify(peer, encodeNotice(room))
     return true
   }
 
@@ -89,10 +102,12 @@ export class PartitionSpace {
           refused: (peer) => receiver.refused?.(peer),
           receiveSnapshot: (request, pieces, ...rest) =>
             receiver.receiveSnapshot(request, this.#whileThereIsRoom(pieces), ...rest),
-          handleRequest: (from, request, signal) =>
-            isHeartbeats && request.equals(lowSpaceNotice)
-              ? this.#noticed(from)
-              : receiver.handleRequest(from, request, signal),
+          handleRequest: (from, request, signal) => {
+            const roomBytes = isHeartbeats ? decodeNotice(request) : undefined
+            return roomBytes === undefined
+              ? receiver.handleRequest(from, request, signal)
+              : this.#noticed(from, roomBytes)
+          },
         }),
       send: (messages) => {
         if (this.stall.error === undefined) transport.send(messages)
@@ -109,8 +124,19 @@ export class PartitionSpace {
     this.#closing.abort(new MetastoreError('server-stopped'))
   }
 
-  #majorityHasRoom(replicas: readonly MemberId[]): boolean {
-    return 2 * replicas.filter((id) => !this.#lowUntilMs.has(id)).length > replicas.length
+  /** What is left to ration, or {@link ample}. */
+  get #roomBytes(): number {
+    if (!this.#guard.isLow('records')) return ample
+    return Math.max(0, Math.floor(this.#guard.spareBytes('rationed-records')))
+  }
+
+  #roomOfMajority(replica: Pick<ReplicaState, 'replicas'>): number {
+    if (this.#notices.size === 0) return ample
+    const rooms = Float64Array.from(
+      replica.replicas,
+      (id) => this.#notices.get(id)?.roomBytes ?? ample,
+    )
+    return rooms.sort()[(rooms.length - 1) >> 1] ?? 0
   }
 
   /** Entries without records, such as those of retention, are always accepted. */
@@ -133,20 +159,25 @@ export class PartitionSpace {
     }
   }
 
-  async #notify(peer: MemberId): Promise<void> {
+  async #notify(peer: MemberId, notice: Buffer): Promise<void> {
     if (this.#notifying.has(peer)) return
     this.#notifying.add(peer)
-    await this.#heartbeats?.sendRequest(peer, lowSpaceNotice, this.#closing).catch(() => {})
+    await this.#heartbeats?.sendRequest(peer, notice, this.#closing).catch(() => {})
     this.#notifying.delete(peer)
   }
 
-  async #noticed(from: MemberId): Promise<Buffer> {
-    this.#lowUntilMs.set(from, this.#options.clock.nowMs() + noticeValidMs)
+  async #noticed(from: MemberId, roomBytes: number): Promise<Buffer> {
+    this.#notices.set(from, { roomBytes, untilMs: this.#options.clock.nowMs() + noticeValidMs })
     return Buffer.alloc(0)
   }
 }
 
-function noRoom(subject: string): MetastoreError {
-  const message = `no space for the partition's records: ${subject} almost full; delete a topic, lower its retention or free disk space`
-  return new MetastoreError('no-space', message)
+function encodeNotice(roomBytes: number): Buffer {
+  return Buffer.from(roomBytes > 0 ? `low-space ${roomBytes}` : 'low-space')
+}
+
+/** Returns the sender's room, or undefined for any other request. */
+function decodeNotice(request: Buffer): number | undefined {
+  const match = /^low-space(?: (\d+))?$/.exec(request.toString('latin1'))
+  return match === null ? undefined : Number(match[1] ?? 0)
 }

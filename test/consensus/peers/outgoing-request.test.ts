@@ -143,6 +143,19 @@ describe('a request', () => {
     expect(await third).toEqual(Buffer.from('later'))
   })
 
+  test("does not wait behind another client's backlog", async () => {
+    await using a = await TestPeer.start({ id: 1n, limits: { maxPendingRequests: 1 } })
+    await using b = await TestPeer.start({ id: 2n })
+    connectPeers(a, b)
+    const order: string[] = []
+    b.receiver.onRequest = async (_from, asked) => Buffer.of(order.push(String(asked)))
+    const clients = [...Array(10).fill('ann'), 'bob']
+    await Promise.all(
+      clients.map((client) => a.transport.sendRequest(2n, Buffer.from(client), never, client)),
+    )
+    expect(order.indexOf('bob')).toBeLessThan(4)
+  })
+
   test('is canceled when either side closes its transport', async () => {
     await using a = await TestPeer.start({ id: 1n })
     await using b = await TestPeer.start({ id: 2n })

@@ -19,9 +19,13 @@ export interface ReplicaCapacity {
   runnable(assigned: number): number
 }
 
-/** A `configured` limit of 0 selects the default. */
-export function replicaCapacity(heapBytes = defaultHeapBytes, configured = 0): ReplicaCapacity {
-  const limit = configured || Math.floor(heapBytes / budgetedBytes)
+/** A `configured` limit of 0 selects the default. `memoryBytes` is the memory of the whole process. */
+export function replicaCapacity(
+  heapBytes = defaultHeapBytes,
+  configured = 0,
+  memoryBytes = Number.POSITIVE_INFINITY,
+): ReplicaCapacity {
+  const limit = configured || Math.floor(Math.min(heapBytes, memoryBytes) / budgetedBytes)
   const fitting = (assigned: number) =>
     Math.floor((heapBytes * usableShare - assigned * assignedBytes) / runningBytes)
   return { limit, runnable: (assigned) => Math.max(limit, fitting(assigned)) }

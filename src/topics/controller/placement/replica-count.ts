@@ -51,6 +51,7 @@ export async function alterReplicas(
   if (missing > 0) throw limits.exceeded(name, missing, running)
 
   const moving = withMoves(altered, targets)
+  if (dryRun) limits.requireRoom(moving, stored, options)
   const isChanged =
     targets.size > 0 ||
     replicationFactor !== stored.replicationFactor ||

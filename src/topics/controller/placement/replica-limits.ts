@@ -1,9 +1,12 @@
+import { isWithinShare } from '../../../base/budgets/shares.js'
 import { type Caller, topicController } from '../../../base/caller.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
-import { invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import type { CallerOptions } from '../../../store/index.js'
+import type { RequiredPermission } from '../../../store/mvcc/index.js'
 import { type Compare, isCreatedAt, type RequestOp } from '../../../wire/index.js'
+import { topicPermission } from '../access.js'
 import type { BrokerContext } from '../context.js'
 import type { Metadata } from '../metadata/metadata.js'
 import {
@@ -58,6 +61,16 @@ export class ReplicaLimits {
     return new MetastoreError('too-many-replicas', message)
   }
 
+  /** Checks a change as {@link write} does. @throws MetastoreError `too-many-replicas` */
+  requireRoom(
+    topic: TopicMetadata,
+    before: TopicMetadata | undefined,
+    options: CallerOptions,
+  ): void {
+    const rejection = this.#rejectionOf(topic.name, addedReplicas(topic, before), options)
+    if (rejection !== undefined) throw rejection
+  }
+
   /**
    * Stores a topic. Returns the new revision, or undefined if the metadata changed concurrently, in
    * which case the caller plans again.
@@ -75,11 +88,11 @@ export class ReplicaLimits {
     invariant(!isShrunk, 'a topic never loses partitions')
     await metadata.until(() => metadata.revision >= topic.modRevision, options.signal)
     const added = addedReplicas(topic, before)
-    const findFull = () => [...added].find(([id, count]) => count > this.roomOn(id))
     // The cache may have missed a deletion.
-    if (findFull() !== undefined) await metadata.catchUp(options)
-    const full = findFull()
-    if (full !== undefined) throw this.exceeded(topic.name, full[1], [full[0]])
+    if (this.#rejectionOf(topic.name, added, options) !== undefined) {
+      await metadata.catchUp(options)
+      this.requireRoom(topic, before, options)
+    }
     const { conditions, operations } = this.#reserve(added)
     const { compare = [], success = [] } = putTopic(topic)
     const { succeeded, header } = await store.txn(
@@ -89,6 +102,47 @@ export class ReplicaLimits {
     if (succeeded) return header?.revision
     if (added.size > 0) await metadata.catchUpOnLimits(options)
     return undefined
+  }
+
+  #rejectionOf(
+    name: string,
+    added: ReadonlyMap<bigint, number>,
+    options: CallerOptions,
+  ): MetastoreError | undefined {
+    let owned: ReadonlyMap<bigint, number> | undefined
+    for (const [id, count] of added) {
+      const left = this.roomOn(id) - count
+      if (left < 0) return this.exceeded(name, count, [id])
+      const isAmple = isWithinShare('plentiful', this.#limitOf(id) - left, left)
+      if (isAmple || this.#permits('root', options)) continue
+      owned ??= this.#replicasOf(options)
+      const held = owned.get(id) ?? 0
+      if (isWithinShare('plentiful', held + count, left)) continue
+      const message = `the partitions of topic ${excerpt(name)} need ${count} more replicas on broker ${toHexId(id)}, which exceeds this user's share of the replica limit (its topics have ${held}, and ${left + count} are free): use fewer partitions, delete topics, or make the change as root`
+      return new MetastoreError('too-many-replicas', message)
+    }
+    return undefined
+  }
+
+  /** Counts on each broker. Topics record no owner, so they count for everyone who may delete them. */
+  #replicasOf(options: CallerOptions): Map<bigint, number> {
+    const counts = new Map<bigint, number>()
+    for (const topic of this.#parts.metadata.topics.values()) {
+      if (!this.#permits(topicPermission('write', topic.name), options)) continue
+      for (const [id, count] of replicaCountsOf(topic))
+        counts.set(id, (counts.get(id) ?? 0) + count)
+    }
+    return counts
+  }
+
+  #permits(permission: RequiredPermission, options: CallerOptions): boolean {
+    try {
+      this.#parts.store.auth.require(permission, options)
+      return true
+    } catch (error) {
+      if (hasCode(error, 'permission-denied')) return false
+      throw error
+    }
   }
 
   /** A broker that has published no limit yet gets this member's. */

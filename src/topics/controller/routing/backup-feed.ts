@@ -37,6 +37,7 @@ interface Position extends Line {
 interface Partition extends Line {
   readonly groupId: bigint
   readonly name: string
+  readonly topicId: number
   readonly isOffline: boolean
   readonly leaderRevision: number
 }
@@ -72,7 +73,14 @@ export class BackupFeed {
         const isOffline = held.has(groupId) || monitor.seemsOffline(topic, partition)
         const name = `${topic.name}/${partition}`
         const leaderRevision = this.#leaderRevisionOf(groupId)
-        return { groupId, name, isOffline, leaderRevision, ...this.#lineOf(groupId) }
+        return {
+          groupId,
+          name,
+          topicId: topic.id,
+          isOffline,
+          leaderRevision,
+          ...this.#lineOf(groupId),
+        }
       }),
     )
     this.#listed = { health, partitions }

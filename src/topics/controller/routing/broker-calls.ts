@@ -1,4 +1,5 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
+import type { ClientId } from '../../../base/budgets/fair-queue.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { PeerReceiver, Transport } from '../../../consensus/driver/index.js'
 import { BrokerRequest } from '../../../wire/index.js'
@@ -29,9 +30,14 @@ export class BrokerCalls implements PeerReceiver {
    * Sends a request to another member. After `no-leader`, the request may still have been executed.
    * @throws MetastoreError the member's error, or `no-leader` if it is unreachable
    */
-  ask(memberId: bigint, request: Partial<BrokerRequest>, signal: CancelSignal): Promise<Buffer> {
+  ask(
+    memberId: bigint,
+    request: Partial<BrokerRequest>,
+    signal: CancelSignal,
+    client?: ClientId,
+  ): Promise<Buffer> {
     const payload = BrokerRequest.encode(BrokerRequest.create(request))
-    return this.#transport.sendRequest(memberId, payload, signal)
+    return this.#transport.sendRequest(memberId, payload, signal, client)
   }
 
   handleRequest(_from: bigint, request: Buffer, signal: CancelSignal): Promise<Buffer> {

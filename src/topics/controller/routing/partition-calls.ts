@@ -84,11 +84,12 @@ export class PartitionCalls {
   async append(request: AppendRequest, options: RoutingOptions): Promise<AppendResponse> {
     const append = AppendRequest.create({ ...request, topic: '', partition: 0, topicId: 0 })
     const { producerId, topic } = request
-    const { admission } = options
+    const { admission, client } = options
     let mayBeAppended = false
     const ask = async (leader: bigint, groupId: bigint, signal: CancelSignal) => {
       try {
-        return await this.#parts.broker.ask(leader, { append, groupId, topic, admission }, signal)
+        const sent = { append, groupId, topic, admission }
+        return await this.#parts.broker.ask(leader, sent, signal, client)
       } catch (error) {
         if (!signal.aborted && !hasCode(error, ...outcomeIsUnknown)) throw error
         mayBeAppended = true
@@ -118,13 +119,13 @@ export class PartitionCalls {
   }
 
   /** See {@link waitForRecords}. */
-  wait(request: WaitRequest, { signal, admission }: AdmittedOptions): Promise<number[]> {
+  wait(request: WaitRequest, { signal, admission, client }: AdmittedOptions): Promise<number[]> {
     const leaderOf = (wanted: PartitionOffset): bigint => {
       const leader = this.#leaderOf(wanted, groupIdOf(wanted.topicId, wanted.partition))
       return this.#parts.broker.reaches(leader) ? leader : 0n
     }
     const { broker, clock } = this.#parts
-    return waitForRecords({ broker, clock, admission, leaderOf }, request, signal)
+    return waitForRecords({ broker, clock, admission, client, leaderOf }, request, signal)
   }
 
   #readsOf(request: ReadRequest, options: AdmittedOptions): BudgetedReads {
@@ -135,7 +136,7 @@ export class PartitionCalls {
       const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
         const send: SendRead = async (read, roomBytes) => {
           const sent = { read, groupId, roomBytes, topic, admission }
-          const response = await this.#parts.broker.ask(leader, sent, signal)
+          const response = await this.#parts.broker.ask(leader, sent, signal, options.client)
           admission = whileRunning(admission)
           return response
         }

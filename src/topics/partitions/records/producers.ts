@@ -4,7 +4,7 @@ import type { AppendOrigin, BatchHeader } from './record-batch.js'
 
 /** How many recent appends per producer can be retried. */
 export const maxAppendsInFlight = 16
-const maxProducers = 10_000
+export const maxProducers = 10_000
 /** Minimum time a producer is retained after its last append. */
 const keptMs = 60_000
 
@@ -34,6 +34,14 @@ export class Producers {
       producers.#known.set(id, { id, nextSequence, dateMs, offsets })
     }
     return producers
+  }
+
+  get count(): number {
+    return this.#known.size
+  }
+
+  has(id: bigint): boolean {
+    return this.#known.has(id)
   }
 
   encode(): Buffer {

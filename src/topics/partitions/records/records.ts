@@ -119,6 +119,10 @@ export class Records {
     return this.#newBytes + this.#ignoredBytes
   }
 
+  get producers(): Pick<Producers, 'count' | 'has'> {
+    return this.#producers
+  }
+
   /** See {@link Producers.offsetOf}. */
   offsetOf(origin: AppendOrigin): number | undefined {
     return this.#producers.offsetOf(origin)

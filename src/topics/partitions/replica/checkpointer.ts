@@ -3,14 +3,13 @@ import type { MemberId, Raft, SnapshotMetadata } from '../../../consensus/raft/i
 import type { GroupWrite } from '../../../consensus/wal/shared-log.js'
 import { DamageError } from '../damage.js'
 import type { Records } from '../records/records.js'
+import type { ReplicaOptions } from './replica-options.js'
 import type { ReplicaState } from './replica-state.js'
 
 /** Unflushed record size that triggers a checkpoint. */
 const checkpointBytes = 8 * 1024 * 1024
-/** Appends wait above this flush backlog. */
-const maxNewBytes = 8 * checkpointBytes
 
-interface CheckpointerOptions {
+interface CheckpointerOptions extends Pick<ReplicaOptions, 'unflushed'> {
   readonly raft: Raft
   readonly state: ReplicaState
   readonly records: Records
@@ -44,7 +43,7 @@ export class Checkpointer {
 
   /** Whether new entries must wait for a flush. */
   get isBehind(): boolean {
-    return this.newBytes > maxNewBytes
+    return this.#options.unflushed.isExcessive(this.newBytes)
   }
 
   /** The checkpoint in progress, if any. Never rejects. */

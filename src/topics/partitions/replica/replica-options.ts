@@ -8,10 +8,12 @@ import type { Entry, HardState, MemberId, SnapshotMetadata } from '../../../cons
 import type { GroupWrite } from '../../../consensus/wal/shared-log.js'
 import type { ReplicaDamage } from '../damage.js'
 import type { PartitionSpace } from '../partition-space.js'
+import type { ProducerMemory } from '../producer-memory.js'
 import type { ClockSteps } from '../records/clock-steps.js'
 import type { AppendOrigin } from '../records/record-batch.js'
 import type { Records } from '../records/records.js'
 import type { RebuildSources } from '../recovery/rebuild-plan.js'
+import type { UnflushedRecords } from '../unflushed-records.js'
 
 export interface ReplicaOptions {
   readonly groupId: bigint
@@ -41,6 +43,10 @@ export interface ReplicaOptions {
   readonly scheduler: ReadyScheduler
   readonly onLeaderChange: (leaderId: MemberId, term: number) => void
   readonly onReplicasChange: () => void
+  /** Whose shares of the disk and the memory it uses. */
+  readonly topicId: number
+  readonly producerMemory: Pick<ProducerMemory, 'admit'>
+  readonly unflushed: Pick<UnflushedRecords, 'isExcessive'>
   readonly space: PartitionSpace
   /** Called when another replica shows that the local log cannot be trusted. */
   readonly onDamage: (damage: ReplicaDamage) => void

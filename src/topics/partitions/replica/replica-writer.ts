@@ -23,10 +23,10 @@ import {
 import type { Checkpointer } from './checkpointer.js'
 import { defaultTimeoutMs } from './partition-leader.js'
 import { proposalError, retriable } from './replica-errors.js'
-import type { AppendOptions } from './replica-options.js'
+import type { AppendOptions, ReplicaOptions } from './replica-options.js'
 import type { ReplicaState } from './replica-state.js'
 
-interface ReplicaWriterOptions {
+interface ReplicaWriterOptions extends Pick<ReplicaOptions, 'topicId' | 'producerMemory'> {
   readonly groupId: bigint
   readonly raft: Raft
   readonly state: ReplicaState
@@ -51,7 +51,7 @@ export class ReplicaWriter {
 
   /** See `PartitionGroups.append`. */
   append(records: readonly Uint8Array[], options: AppendOptions): Promise<number> {
-    const { raft, state, appends, space, clock } = this.#options
+    const { topicId, raft, state, appends, space, clock } = this.#options
     const { origin = noOrigin, timeoutMs = defaultTimeoutMs, signal } = options
     const sizeBytes = encodedBytes(records)
     const rejection =
@@ -63,7 +63,8 @@ export class ReplicaWriter {
       // A retry needs no space, and its producer must learn the outcome.
       const committedAt = this.#options.records.offsetOf(origin)
       if (committedAt !== undefined) return Promise.resolve(committedAt)
-      space.admitAppend(records, state)
+      this.#admitProducer(origin)
+      space.admitAppend(topicId, sizeBytes, state)
     }
     const deadlineMs = clock.nowMs() + timeoutMs
     return new Promise((resolve, reject) => {
@@ -93,6 +94,12 @@ export class ReplicaWriter {
     if (error === undefined) onWork()
     else append.reject(error)
     return true
+  }
+
+  #admitProducer({ producerId, sequence }: AppendOrigin): void {
+    const { topicId, records, producerMemory } = this.#options
+    if (producerId === 0n || sequence > 0 || records.producers.has(producerId)) return
+    producerMemory.admit({ topicId, producerCount: records.producers.count })
   }
 
   #rejectionOf(sizeBytes: number, { signal }: WaitOptions): Error | undefined {

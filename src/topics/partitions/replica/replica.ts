@@ -45,8 +45,8 @@ export class Replica {
   readonly #appends = new PendingAppends()
 
   constructor(options: ReplicaOptions) {
-    const { groupId, memberId, random, clock, dates, transport, scheduler, isPresent } = options
-    const { isNew, sources, records, store, space, onLeaderChange, onFailure } = options
+    const { memberId, random, clock, dates, transport, scheduler, isPresent } = options
+    const { isNew, sources, records, store, onLeaderChange, onFailure } = options
     const raft = createRaft(options)
     const state = new ReplicaState(raft, options.checkpoint, options.replicas)
     const appends = this.#appends
@@ -78,6 +78,7 @@ export class Replica {
       records,
       store,
       isPresent,
+      unflushed: options.unflushed,
       onFinished: () => appends.submitWaiting(),
       guard: (step) => this.#loop.guard(step),
       onError: (error) => this.#loop.storageFailed(error),
@@ -129,19 +130,8 @@ export class Replica {
       onDamage,
     })
     this.state = state
-    this.writer = new ReplicaWriter({
-      groupId,
-      raft,
-      state,
-      records,
-      appends,
-      checkpointer,
-      space,
-      clock,
-      dates,
-      ages,
-      onWork,
-    })
+    const writing = { raft, state, appends, checkpointer, ages, onWork }
+    this.writer = new ReplicaWriter({ ...options, ...writing })
     this.reader = reader
     this.leader = leader
     this.checkpointer = checkpointer
@@ -154,6 +144,14 @@ export class Replica {
     this.#integrity = integrity
     this.#sender = sender
     this.#start()
+  }
+
+  get topicId(): number {
+    return this.#options.topicId
+  }
+
+  get producerCount(): number {
+    return this.#options.records.producers.count
   }
 
   status(): PartitionStatus {

@@ -1,0 +1,57 @@
+import { isWithinShare } from '../../base/budgets/shares.js'
+import { MetastoreError } from '../../base/errors/errors.js'
+import { maxProducers } from './records/producers.js'
+
+/** The approximate memory of a remembered producer. */
+const producerBytes = 300
+/** So many fit in the memory that the replica limit allows for each replica. */
+const includedProducers = 64
+
+interface CountedReplica {
+  readonly topicId: number
+  readonly producerCount: number
+}
+
+/**
+ * Bounds the producers that all replicas of a member remember. Replicas must forget alike, whatever
+ * their memory, so it is the leader that rejects new ones.
+ */
+export class ProducerMemory {
+  readonly #capacity: number
+  /** Both omit the included producers. */
+  readonly #byTopic = new Map<number, number>()
+  #total = 0
+
+  constructor(capacityBytes = Number.POSITIVE_INFINITY) {
+    this.#capacity = capacityBytes / producerBytes
+  }
+
+  /** Call on every tick. */
+  recount(replicas: Iterable<CountedReplica>): void {
+    this.#byTopic.clear()
+    this.#total = 0
+    for (const { topicId, producerCount } of replicas)
+      if (producerCount > includedProducers) this.#add(topicId, producerCount - includedProducers)
+  }
+
+  /**
+   * Accounts for a producer's first append to a partition.
+   * @throws MetastoreError `too-many-requests`
+   */
+  admit({ topicId, producerCount }: CountedReplica): void {
+    // In a full partition, it replaces the oldest.
+    if (producerCount < includedProducers || producerCount >= maxProducers) return
+    const held = this.#byTopic.get(topicId) ?? 0
+    if (!isWithinShare('plentiful', held + 1, this.#capacity - this.#total - 1)) {
+      const message =
+        'too many producers: the topic has used its share of the memory for them; reuse producers, re-create the topic or give the members more memory'
+      throw new MetastoreError('too-many-requests', message)
+    }
+    this.#add(topicId, 1)
+  }
+
+  #add(topicId: number, count: number): void {
+    this.#byTopic.set(topicId, (this.#byTopic.get(topicId) ?? 0) + count)
+    this.#total += count
+  }
+}
