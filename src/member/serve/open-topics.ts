@@ -67,7 +67,7 @@ async function openPartitions(data: OpenedData, isNew: boolean): Promise<Partiti
       logger,
     },
     space: data.space.log,
-    unflushedBytes: data.store.budget.capacity / 8,
+    unflushedBytes: data.store.budget.capacity / 4,
     producerBytes: Math.min(availableMemory(data) / 8, heapBytes / 3),
     topicIdOf,
     hasSpaceAlarm: () =>

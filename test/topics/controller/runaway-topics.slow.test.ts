@@ -20,12 +20,12 @@ function create(cluster: SimulatedTopic, request: Partial<wire.CreateTopicReques
   return codeOf(cluster.clock.complete(cluster.at(1n).topics.create(spec, options)))
 }
 
-/** Member 1 leads `orders`, which runs away, and has 256 MiB. The topic `other` behaves. */
+/** Member 1 has 256 MiB. It leads `other`, and partitions 0 and 3 of `orders`, which runs away. */
 async function setUp(...flags: string[]) {
   const cluster = new SimulatedTopic(1)
   cluster.start(1n, `--memory-limit-bytes=${256 * mebibyte}`, ...flags)
   await cluster.startAll()
-  await cluster.create(3, 3)
+  await cluster.create(3, 6)
   await create(cluster, { name: 'other' })
   return cluster
 }
@@ -36,16 +36,13 @@ test.each([
 ])('the topic that fills the disk of $disk stops first', async ({ short, disk }) => {
   const cluster = await setUp()
   for (const id of short) cluster.disk(id).capacityBytes = 3 * mebibyte
-  const fill = async () => {
-    for (;;) {
-      await cluster.append('x'.repeat(20_000))
-      await cluster.clock.advance(200)
-    }
-  }
-  await expect(fill()).rejects.toThrow(new RegExp(`of ${disk} .* has used its share`))
-  await cluster.clock.advance(3000)
-  for (const partition of [0, 1, 2])
-    expect(await codeOf(cluster.append('x'.repeat(100_000), 1n, { partition }))).toBe('no-space')
+  const large = 'x'.repeat(20_000)
+  // Checkpoints and compactions give some space back.
+  for (let rejections = 0; rejections < 20; await cluster.clock.advance(200))
+    rejections = (await codeOf(cluster.append(large))) === 'ok' ? 0 : rejections + 1
+  const reason = new RegExp(`of ${disk} .* has used its share`)
+  for (const partition of [0, 3])
+    await expect(cluster.append(large, 1n, { partition })).rejects.toThrow(reason)
   expect(await cluster.append('small', 1n, { topic: 'other' })).toBe(0)
   expect(await cluster.read(1n, { topic: 'other' })).toEqual(['small'])
 
@@ -154,7 +151,7 @@ test("one topic's producers leave room for another's", async () => {
 
 test("one user's topics leave replicas for another's, and root may take all", async () => {
   using _ = vi.spyOn(BcryptPasswords.prototype, 'hash').mockResolvedValue('hash')
-  const cluster = await setUp('--max-partition-replicas=22')
+  const cluster = await setUp('--max-partition-replicas=25')
   const { auth } = cluster.at(1n).store
   const change = (request) => cluster.clock.complete(auth.change(request))
   for (const name of ['root', 'ann', 'bob']) {
@@ -183,7 +180,7 @@ test("the replica limit follows a memory limit that is below the heap's", async 
   const cluster = await setUp()
   const request = wire.CreateTopicRequest.create({ name: 'wide', partitions: 7000, dryRun: true })
   const creating = cluster.clock.complete(cluster.at(1n).topics.create(request, {}))
-  await expect(creating).rejects.toThrow('has 4 of 6553')
+  await expect(creating).rejects.toThrow('has 7 of 6553')
 })
 
 test('a request that changes nothing in a topic writes nothing', async () => {
@@ -195,6 +192,6 @@ test('a request that changes nothing in a topic writes nothing', async () => {
   const { revision } = store.header()
   expect((await alter()).topic.config).toEqual(config)
   await cluster.move([])
-  await cluster.clock.complete(topics.createPartitions({ name: 'orders', partitions: 3 }, {}))
+  await cluster.clock.complete(topics.createPartitions({ name: 'orders', partitions: 6 }, {}))
   expect(store.header().revision).toBe(revision)
 })
