@@ -214,6 +214,13 @@ test.each([
   expect(last).toEqual(whole.log.at(-1))
 })
 
+test('a shortened transaction is not checked against the limits of the whole one', async () => {
+  const write = txn({ success: [putOp('b', '')], failure: [large] })
+  const { last } = await both(withHeader(write, { limitsScan: true, limitsCost: true }))
+  const { header } = Command.decode(Buffer.from(last))
+  expect([header?.limitsScan, header?.limitsCost]).toEqual([undefined, undefined])
+})
+
 test('a write that changes nothing still dates earlier entries, a term and a glitch', async () => {
   const glitch = ClockGlitch.create({ firstRevision: 4, afterMs: 45 })
   const dated = [noChange(30), noChange(20), noChange(40), at(50, noChange(50), { glitch })]

@@ -21,8 +21,8 @@ export interface EffectiveCommand {
 }
 
 /**
- * Reduces an applied command to the writes that it made. They are a subset of the command, so every
- * check that it passed accepts them too. Returns undefined for a kind that has nothing to remove.
+ * Reduces an applied command to the writes that it made. They are a subset of the command, so its
+ * permissions, quotas and approval cover them. Returns undefined for a kind that has nothing to remove.
  */
 export function effectiveCommand(
   command: Command,
@@ -33,7 +33,13 @@ export function effectiveCommand(
     const writes = new TxnWrites(changes)
     writes.add(command.txn, response as TxnResponse)
     const txn = TxnRequest.create({ success: writes.operations })
-    return { command: { ...command, txn }, contentBytes: writes.contentBytes }
+    // These limits look at both branches, so a part of a transaction can fail where the whole passed.
+    const header = command.header && {
+      ...command.header,
+      limitsScan: undefined,
+      limitsCost: undefined,
+    }
+    return { command: { ...command, header, txn }, contentBytes: writes.contentBytes }
   }
   const request = command.deleteRange ?? rollbackOf(command)?.request
   const kind = request && kindOf(command)
