@@ -2,7 +2,7 @@ import { prefixRange } from '../../../src/base/encoding/bytes.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import type { Random } from '../../../src/base/random.js'
 import type { ReplicatedStore } from '../../../src/store/index.js'
-import { HistoryService, KeysService } from '../../../src/wire/generated/services.js'
+import { HistoryService, KeysService, RulesService } from '../../../src/wire/generated/services.js'
 import { PermissionType, UserAddOptions } from '../../../src/wire/index.js'
 import { unbound } from '../../support/bound-store.js'
 import { openMemberStore } from '../../support/member-store.js'
@@ -95,6 +95,7 @@ export class Server {
     if (path === KeysService.changes.path) return this.store.changes(request, options)
     if (path === KeysService.import.path) return imports.apply(request, options)
     if (path === KeysService.importLimits.path) return imports.limits()
+    if (path === RulesService.list.path) return this.store.rules.list(request, options)
     throw new Error(`the simulated server lacks ${path}`)
   }
 }
