@@ -86,7 +86,10 @@ function forChange(
   const effective = payload.length > maxExcessBytes ? outcome.effectiveOf(command) : undefined
   if (effective === undefined) return undefined
   if (payload.length <= 2 * effective.contentBytes + maxExcessBytes) return undefined
-  const marked = CommandHeader.create({ ...command.header, originalChecksum: crc32(payload) })
+  const marked = CommandHeader.create({
+    ...effective.command.header,
+    originalChecksum: crc32(payload),
+  })
   const data = Command.encode({ ...effective.command, header: marked })
   return data.length < payload.length ? { data } : undefined
 }
