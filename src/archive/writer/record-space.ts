@@ -1,5 +1,5 @@
-import { Shares } from '../../base/budgets/shares.js'
 import { type DiskSpace, unlimitedSpace } from '../../base/disk/file-system.js'
+import { SpaceShares } from '../../base/disk/space-shares.js'
 import { bytesKeptForKeys } from './backup-files.js'
 
 /** The space that is rationed, relative to the space that is kept for keys. */
@@ -8,7 +8,7 @@ const rationedPart = 1 / 2
 /** Rations the last space for records on the backup's disk, so that the topic that fills it waits first. */
 export class RecordSpace {
   /** What each topic has archived since space became short. */
-  readonly #shares = new Shares<number>('scarce')
+  readonly #shares = new SpaceShares()
   #roomBytes = Number.POSITIVE_INFINITY
   #rationedBytes = 0
 

@@ -3,6 +3,11 @@ import { invariant } from '../errors/errors.js'
 /** Alone, an identity may hold 4/5 of a limit. */
 const defaultWeight = 4
 
+/** Whether a holder has at most `weight` times what it leaves to the others. */
+export function isWithinShare(held: number, left: number, weight: number): boolean {
+  return held <= weight * left
+}
+
 /**
  * A limit for what clients hold for as long as they like, so that waiting for it would not help.
  * An identity may hold a multiple of what it leaves free. The largest holder is therefore rejected
@@ -35,7 +40,7 @@ export class SharedLimit {
   tryTake(identity: string, amount: number, weight = defaultWeight): boolean {
     const held = this.heldBy(identity) + amount
     const left = this.capacity - this.#used - amount
-    if (held > this.#guaranteed && held > weight * left) return false
+    if (held > this.#guaranteed && !isWithinShare(held, left, weight)) return false
     this.#held.set(identity, held)
     this.#used += amount
     return true

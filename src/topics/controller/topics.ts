@@ -45,7 +45,7 @@ import { AppendOrder, type OrderOptions } from './routing/append-order.js'
 import type { RecordArchive } from './routing/archive-flush.js'
 import { BackupFeed } from './routing/backup-feed.js'
 import { PartitionCalls } from './routing/partition-calls.js'
-import { PendingMemory } from './routing/pending-memory.js'
+import { chargeBatches, chargePoll } from './routing/pending-memory.js'
 import { indexesOf } from './routing/record-waits.js'
 import { admitCreation, callTimeoutMs, TopicChanges } from './topic-changes.js'
 
@@ -105,8 +105,6 @@ export class Topics {
   readonly #options: TopicsOptions
   readonly #warnings: RateLimitedLogger
   readonly #appendOrder: AppendOrder
-  readonly #waitingReads: PendingMemory
-  readonly #pendingBatches: PendingMemory
   #work: Promise<Work> | undefined
   #isClosed = false
 
@@ -117,8 +115,6 @@ export class Topics {
     const logger = options.logger.with({ caller: 'topics/controller/topics.ts' })
     this.#warnings = new RateLimitedLogger(logger, clock)
     this.#appendOrder = new AppendOrder(clock)
-    this.#waitingReads = new PendingMemory('waiting reads', store.budget.capacity / 2)
-    this.#pendingBatches = new PendingMemory('pending batches', store.budget.capacity / 4)
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
     store.cluster.beforeRemoval(async (id, signal) => {
@@ -197,7 +193,7 @@ export class Topics {
       throw new MetastoreError('request-too-large', message)
     }
     const { partitions } = await this.#begin()
-    const memory = this.#pendingBatches.admit(batches.length, options)
+    const memory = chargeBatches(this.#options.store.budget, batches.length, options)
     const outcomes = batches.map(({ partition, records, producerId, sequence }) => {
       const request = { topic, topicId, partition, records, producerId, sequence }
       return this.#appendOrder.append(request, () => partitions.append(request, admitted), options)
@@ -209,7 +205,8 @@ export class Topics {
   /** See {@link PartitionCalls.read}. */
   async read(request: ReadRequest, options: CallerOptions): Promise<ReadResponse> {
     const admitted = await this.#admit('read', [request.topic], options)
-    using _ = request.waitMs > 0 ? this.#waitingReads.admit(1, options) : undefined
+    const { budget } = this.#options.store
+    using _ = request.waitMs > 0 ? chargePoll(budget, 1, options) : undefined
     const found = await (await this.#begin()).partitions.read(request, admitted)
     this.#requireStillReadable(request.topic, options)
     return found
@@ -218,7 +215,6 @@ export class Topics {
   /** See {@link PartitionCalls.follow}. */
   async *follow(request: ReadRequest, options: CallerOptions): AsyncGenerator<ReadResponse, void> {
     const admitted = await this.#admit('read', [request.topic], options)
-    using _ = this.#waitingReads.admit(1, options)
     for await (const found of (await this.#begin()).partitions.follow(request, admitted)) {
       this.#requireStillReadable(request.topic, options)
       if (found.records.length > 0) yield found
@@ -237,7 +233,7 @@ export class Topics {
       const denied = this.#forbidden(names, options)
       return { ready: indexesOf(request.partitions, ({ topic }) => denied.has(topic)) }
     }
-    using _ = this.#waitingReads.admit(request.partitions.length, options)
+    using _ = chargePoll(this.#options.store.budget, request.partitions.length, options)
     return { ready: await (await this.#begin()).partitions.wait(request, admitted) }
   }
 

@@ -1,6 +1,6 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
-import { Shares } from '../../base/budgets/shares.js'
 import { type SpaceGuard, unguarded } from '../../base/disk/disk-guard.js'
+import { SpaceShares } from '../../base/disk/space-shares.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { PeerMessage, Transport } from '../../consensus/driver/index.js'
@@ -40,7 +40,7 @@ export class PartitionSpace {
   readonly #guard: SpaceGuard
   readonly #notices = new Map<MemberId, Notice>()
   /** What each topic has appended here since space became short. */
-  readonly #shares = new Shares<number>('scarce')
+  readonly #shares = new SpaceShares()
   readonly #notifying = new Set<MemberId>()
   readonly #closing = new CancelSource()
   #heartbeats: Transport | undefined

@@ -1,4 +1,4 @@
-import { isWithinShare } from '../../base/budgets/shares.js'
+import { isWithinShare } from '../../base/budgets/shared-limit.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { maxProducers } from './records/producers.js'
 
@@ -6,6 +6,8 @@ import { maxProducers } from './records/producers.js'
 const producerBytes = 300
 /** So many fit in the memory that the replica limit allows for each replica. */
 const includedProducers = 64
+/** Alone, a topic may use 8/9 of the memory. */
+const shareWeight = 8
 
 interface CountedReplica {
   readonly topicId: number
@@ -42,7 +44,7 @@ export class ProducerMemory {
     // In a full partition, it replaces the oldest.
     if (producerCount < includedProducers || producerCount >= maxProducers) return
     const held = this.#byTopic.get(topicId) ?? 0
-    if (!isWithinShare('plentiful', held + 1, this.#capacity - this.#total - 1)) {
+    if (!isWithinShare(held + 1, this.#capacity - this.#total - 1, shareWeight)) {
       const message =
         'too many producers: the topic has used its share of the memory for them; reuse producers, re-create the topic or give the members more memory'
       throw new MetastoreError('too-many-requests', message)

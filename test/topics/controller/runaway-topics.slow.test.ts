@@ -76,14 +76,12 @@ test("one user's waiting reads leave room for another's, on any number of connec
   const request = wire.ReadRequest.create({ topic: 'orders', waitMs: 500 })
   const poll = (options) => codeOf(topics.read(request, options))
 
-  const waits = [wait(10_000, as('ann')), wait(4550, as('ann', 1)), wait(1000, as('ann', 2))]
+  const waits = [wait(10_000, as('ann')), wait(3090, as('ann', 1)), wait(1000, as('ann', 2))]
   const others = [poll(as('ann', 3)), poll(as('ann', 4)), poll(as('bob')), wait(1000, as('bob'))]
-  await cluster.clock.advance(100)
-  const following = codeOf(topics.follow(request, as('ann')).next())
   const plain = codeOf(topics.read({ ...request, waitMs: 0 }, as('ann')))
-  const codes = await cluster.clock.complete(Promise.all([...waits, ...others, following, plain]))
+  const codes = await cluster.clock.complete(Promise.all([...waits, ...others, plain]))
   const no = 'too-many-requests'
-  expect(codes).toEqual(['ok', 'ok', no, no, no, 'ok', 'ok', no, 'ok'])
+  expect(codes).toEqual(['ok', 'ok', no, 'ok', no, 'ok', 'ok', 'ok'])
   expect(await cluster.clock.complete(wait(10_000, as('ann')))).toBe('ok')
 })
 
@@ -96,9 +94,9 @@ test("one user's pending batches leave room for another's", async () => {
     const sent = cluster.at(1n).topics.appendMany(request, { client })
     return codeOf(sent.then((outcomes) => Promise.all(outcomes)))
   }
-  const sent = [...Array.from({ length: 4 }, () => send('ann', 1000)), send('bob', 100)]
+  const sent = [...Array.from({ length: 7 }, () => send('ann', 1000)), send('bob', 100)]
   const codes = await cluster.clock.complete(Promise.all(sent))
-  expect(codes).toEqual(['ok', 'ok', 'ok', 'too-many-requests', 'ok'])
+  expect(codes).toEqual([...Array(6).fill('ok'), 'too-many-requests', 'ok'])
   expect(await cluster.clock.complete(send('ann', 1000))).toBe('ok')
 })
 

@@ -1,4 +1,4 @@
-import { isWithinShare } from '../../../base/budgets/shares.js'
+import { isWithinShare } from '../../../base/budgets/shared-limit.js'
 import { type Caller, topicController } from '../../../base/caller.js'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
@@ -19,6 +19,8 @@ import { hasValue, put, putTopic, writtenAtMost } from '../metadata/requests.js'
 
 /** The most replicas that a write may add to a broker without changing its epoch. */
 const smallWrite = 32
+/** Alone, a user without the root role may have 8/9 of a broker's replicas. */
+const shareWeight = 8
 
 export interface ReplicaLimitsParts extends Pick<BrokerContext, 'store' | 'capacity'> {
   readonly metadata: Metadata
@@ -113,11 +115,11 @@ export class ReplicaLimits {
     for (const [id, count] of added) {
       const left = this.roomOn(id) - count
       if (left < 0) return this.exceeded(name, count, [id])
-      const isAmple = isWithinShare('plentiful', this.#limitOf(id) - left, left)
+      const isAmple = isWithinShare(this.#limitOf(id) - left, left, shareWeight)
       if (isAmple || this.#permits('root', options)) continue
       owned ??= this.#replicasOf(options)
       const held = owned.get(id) ?? 0
-      if (isWithinShare('plentiful', held + count, left)) continue
+      if (isWithinShare(held + count, left, shareWeight)) continue
       const message = `the partitions of topic ${excerpt(name)} need ${count} more replicas on broker ${toHexId(id)}, which exceeds this user's share of the replica limit (its topics have ${held}, and ${left + count} are free): use fewer partitions, delete topics, or make the change as root`
       return new MetastoreError('too-many-replicas', message)
     }
