@@ -31,7 +31,7 @@ function feedOf(ends: Map<bigint, number>, clock: SimulatedClock): RecordFeed {
       return (await findChanged(known)).length > 0
     },
     async *pages(groupId, after) {
-      const record = Buffer.alloc(groupId === large ? 100_000 : 100)
+      const record = Buffer.alloc(groupId === large ? 100_000 : 35_000)
       const batches = [encodeRecords([record], { producerId: 0n, sequence: 0 }, 1000)]
       const end = ends.get(groupId)
       for (let offset = after?.endOffset ?? 0; offset < end; offset++) {
@@ -74,12 +74,12 @@ test("the topic that fills the backup's disk waits first, and catches up once th
   }
   const [stopped] = await archived()
   expect(stopped).toBeGreaterThan(15)
-  ends.set(small, 3)
-  expect(await archived()).toEqual([stopped, 3])
+  ends.set(small, 4)
+  expect(await archived()).toEqual([stopped, 4])
   expect(writer.lagMs).toBeGreaterThan(5000)
 
   disk.capacityBytes = 40_000_000
-  expect(await archived()).toEqual([50, 3])
+  expect(await archived()).toEqual([50, 4])
   expect(writer).toMatchObject({ lagMs: 0, gaps: 0, failures: 0 })
   await clock.complete(writer.close(0))
 })

@@ -94,9 +94,9 @@ test("one user's pending batches leave room for another's", async () => {
     const sent = cluster.at(1n).topics.appendMany(request, { client })
     return codeOf(sent.then((outcomes) => Promise.all(outcomes)))
   }
-  const sent = [...Array.from({ length: 7 }, () => send('ann', 1000)), send('bob', 100)]
+  const sent = [...Array.from({ length: 4 }, () => send('ann', 1000)), send('bob', 100)]
   const codes = await cluster.clock.complete(Promise.all(sent))
-  expect(codes).toEqual([...Array(6).fill('ok'), 'too-many-requests', 'ok'])
+  expect(codes).toEqual([...Array(3).fill('ok'), 'too-many-requests', 'ok'])
   expect(await cluster.clock.complete(send('ann', 1000))).toBe('ok')
 })
 

@@ -7,7 +7,7 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 
 const pollBytes = 8 * 1024
 const partitionBytes = 2 * 1024
-const batchBytes = 4 * 1024
+const batchBytes = 8 * 1024
 
 /** Charges a long poll until the result is disposed. @throws MetastoreError `too-many-requests` */
 export function chargePoll(
