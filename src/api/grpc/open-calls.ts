@@ -12,6 +12,8 @@ import type { Auth } from '../../store/store.js'
 import { WatchService } from '../../wire/generated/services.js'
 import { methodRows } from '../../wire/methods.js'
 
+/** While memory is plentiful, this many open calls are not charged, which keeps puts and gets cheap. */
+const maxFreeCalls = 1024
 /** The memory of an idle stream or a lock waiter, with its handler. */
 const streamBytes = 8 * 1024
 /** Above that of watches, so that a user at its limit can still renew leases and learn why a watch fails. */
@@ -28,7 +30,18 @@ const minGrowthBytes = 256
 export function openCallLimits(auth: Auth, budget: MemoryBudget): Interceptor {
   /** Anyone can open connections, so those without a user must not take from the users' limits. */
   const isStranger = ({ caller }: CallContext) => caller.user === undefined && auth.isEnabled
+  let freeCalls = 0
+  const endFreeCall = () => void freeCalls--
   const chargeCall = (context: CallContext) => {
+    if (
+      freeCalls < maxFreeCalls &&
+      budget.calls.used < budget.calls.capacity / 2 &&
+      !context.signal.aborted
+    ) {
+      freeCalls++
+      context.onEnd(endFreeCall)
+      return
+    }
     // A larger request holds request memory.
     const bytes = callBytes + Math.min(context.receivedBytes, smallRequestBytes)
     charge(context, isStranger(context) ? budget.anonymousCalls : budget.calls, bytes)

@@ -2,6 +2,8 @@ import { once } from 'node:events'
 import { connect as http2Connect } from 'node:http2'
 import { Etcd3 } from 'etcd3'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { openCallLimits } from '../../../src/api/grpc/open-calls.js'
+import { callBytes } from '../../../src/base/budgets/memory-budget.js'
 import type { SharedLimit } from '../../../src/base/budgets/shared-limit.js'
 import {
   ElectionService,
@@ -149,4 +151,18 @@ test("a flood of renewals waits, and leaves room for another client's", async ()
   renewed.resolve()
   await Promise.all(floods.map((flood) => once(flood, 'close')))
   expect(begun).toBe(3000)
+})
+
+test('only the first requests in progress are free', async () => {
+  await using served = await serveStore({ host: 'own' })
+  const { auth, budget } = served.store
+  const { onCall } = openCallLimits(auth, budget)(KvService.range)
+  const ends = []
+  const context = { peer: { address: 'a:1' }, caller: {}, signal: {}, receivedBytes: 0 }
+  const open = () => onCall({ ...context, onEnd: (end) => ends.push(end) } as never)
+  for (let round = 0; round < 2; round++) {
+    for (let count = 0; count < 1024 + 3; count++) open()
+    expect(budget.calls.used).toBe(3 * callBytes)
+    for (const end of ends.splice(0)) end()
+  }
 })

@@ -1,6 +1,7 @@
 import { identityOf } from '../../../base/budgets/fair-queue.js'
 import { SharedLimit } from '../../../base/budgets/shared-limit.js'
 import { MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import { nextTurn, setImmediate } from '../../../base/time/timers.js'
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import { clientOf } from '../../../net/rpc/client-id.js'
 import { type ResponseSink, type Route, stream } from '../../../net/rpc/method.js'
@@ -52,6 +53,8 @@ class Renewals {
   readonly #shared: SharedLimit
   readonly #identity: string
   #inFlight = 0
+  /** Completed renewals that still count towards the shared limit. */
+  #finished = 0
   /** Whether a renewal is in flight that the shared limit had no room for. */
   #isOverLimit = false
   #wake: () => void = () => {}
@@ -111,10 +114,18 @@ class Renewals {
       const reason = known ? error : new MetastoreError('invariant-violated', messageOf(error))
       this.#context.abort(reason)
     }
-    if (isOverLimit) this.#isOverLimit = false
-    else this.#shared.release(this.#identity, 1)
     this.#inFlight--
+    if (isOverLimit) {
+      await nextTurn()
+      this.#isOverLimit = false
+    } else if (++this.#finished === 1) setImmediate(this.#releaseFinished)
     this.#wake()
+  }
+
+  /** In the next turn, because a single member confirms renewals without yielding to the event loop. */
+  readonly #releaseFinished = (): void => {
+    this.#shared.release(this.#identity, this.#finished)
+    this.#finished = 0
   }
 
   async #until(condition: () => boolean): Promise<void> {
