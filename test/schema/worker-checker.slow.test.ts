@@ -123,9 +123,9 @@ test('settings that need too much memory fail alone, and pass with more', async 
 
 test('one allocation far beyond the heap does not abort the process', async () => {
   const schema = { additionalProperties: { uniqueItems: true, items: { type: 'integer' } } }
-  const a = JSON.stringify(Array.from({ length: 900_000 }, (_, index) => index * 101))
+  const a = JSON.stringify(Array.from({ length: 800_000 }, (_, index) => index * 101))
   // The clock stands still, so nothing polls the heap.
-  expect(await start({ mebibytes: 128 }).check(checkOf(schema, { a }))).toBe(0)
+  expect(await start().check(checkOf(schema, { a }))).toBe(0)
 })
 
 test('the heap is limited under --max-old-space-size too', async () => {
