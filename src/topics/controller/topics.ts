@@ -114,7 +114,7 @@ export class Topics {
     const { store, clock } = options
     const logger = options.logger.with({ caller: 'topics/controller/topics.ts' })
     this.#warnings = new RateLimitedLogger(logger, clock)
-    this.#appendOrder = new AppendOrder(clock)
+    this.#appendOrder = new AppendOrder(clock, store.budget.requests)
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
     store.cluster.beforeRemoval(async (id, signal) => {

@@ -100,6 +100,30 @@ test("one user's pending batches leave room for another's", async () => {
   expect(await cluster.clock.complete(send('ann', 1000))).toBe('ok')
 })
 
+test("one user's early appends give up their memory when others wait for it", async () => {
+  const cluster = await setUp()
+  const { topics, store } = cluster.at(1n)
+  const failed: string[] = []
+  const sendEarly = (client: string, producerId: bigint, bytes: number) => {
+    const request = { topic: 'orders', producerId, sequence: 1, records: [Buffer.alloc(bytes)] }
+    const sent = topics.append(wire.AppendRequest.create(request), { client, timeoutMs: 30_000 })
+    return sent.catch(({ code }) => void failed.push(`${client} ${code}`))
+  }
+  const { requests } = store.budget
+  const bobs = sendEarly('bob', 1n, 100)
+  void sendEarly('ann', 2n, requests.capacity / 4 + 1)
+  await cluster.clock.advance(60)
+  expect(failed).toEqual([])
+  requests.acquire(requests.capacity, {})
+  const waiting = requests.acquire(1, {})
+  await cluster.clock.advance(300)
+  expect(failed).toEqual(['ann sequence-out-of-order'])
+  await cluster.append('first', 1n, { producerId: 1n })
+  expect(await cluster.clock.complete(bobs)).toEqual({ baseOffset: 1 })
+  requests.release(requests.capacity)
+  await waiting
+})
+
 test("a forwarded request waits for a slot in its client's name", async () => {
   const cluster = await setUp()
   using ask = vi.spyOn(BrokerCalls.prototype, 'ask')

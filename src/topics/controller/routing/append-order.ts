@@ -3,6 +3,9 @@ import {
   type CancelSource,
   withLinkedSource,
 } from '../../../base/async/cancel-signal.js'
+import type { Claimant, FairBudget } from '../../../base/budgets/fair-budget.js'
+import { identityOf, programClient } from '../../../base/budgets/fair-queue.js'
+import { SharedLimit } from '../../../base/budgets/shared-limit.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 import type { AppendRequest, AppendResponse } from '../../../wire/index.js'
@@ -15,11 +18,13 @@ const defaultGapMs = 250
 /** Predecessors may go through other members, which only a resend reveals. */
 const minResendDelayMs = 50
 const maxResendDelayMs = 2000
+/** The part of the request memory that one identity's early appends keep while others wait for it. */
+const maxMemoryShare = 1 / 4
 
-type Origin = Pick<AppendRequest, 'topic' | 'partition' | 'producerId' | 'sequence'>
+type Origin = Pick<AppendRequest, 'topic' | 'partition' | 'producerId' | 'sequence' | 'records'>
 type Send = () => Promise<AppendResponse>
 
-export interface OrderOptions {
+export interface OrderOptions extends Pick<Claimant, 'client'> {
   readonly signal?: CancelSignal
   /** The client's timeout. Half of it is left for reporting a gap. */
   readonly timeoutMs?: number | undefined
@@ -29,6 +34,9 @@ export interface OrderOptions {
 
 interface Append {
   readonly origin: Origin
+  readonly identity: string
+  /** The size of its records, once it has turned out to be early. */
+  earlyBytes?: number
   /** Whether its predecessor was sent, or has settled, since its own last attempt began. */
   isDue: boolean
   predecessorError?: unknown
@@ -53,15 +61,20 @@ interface Gap {
 export class AppendOrder {
   readonly #clock: Clock
   readonly #inFlight = new Map<string, Append>()
+  readonly #requestMemory: FairBudget
+  /** Only counts: an early append may keep its memory for as long as nobody else needs it. */
+  readonly #early = new SharedLimit(Number.POSITIVE_INFINITY)
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, requestMemory: FairBudget) {
     this.#clock = clock
+    this.#requestMemory = requestMemory
   }
 
   /** Calls `send`, and again for as long as the append may have overtaken its predecessors. */
   async append(origin: Origin, send: Send, options: OrderOptions): Promise<AppendResponse> {
     if (origin.producerId === 0n) return send()
-    const append: Append = { origin, isDue: true }
+    const identity = identityOf(options.client ?? programClient)
+    const append: Append = { origin, identity, isDue: true }
     const key = keyOf(origin, 0)
     this.#inFlight.set(key, append)
     let failure: unknown
@@ -71,6 +84,7 @@ export class AppendOrder {
       failure = error
       throw error
     } finally {
+      if (append.earlyBytes !== undefined) this.#early.release(identity, append.earlyBytes)
       // The producer's own retry may have taken its place.
       if (this.#inFlight.get(key) === append) {
         this.#inFlight.delete(key)
@@ -88,6 +102,7 @@ export class AppendOrder {
       } catch (error) {
         const expected = expectedSequenceOf(error)
         if (expected === undefined) throw error
+        this.#countAsEarly(append)
         if (expected > gap.expected) Object.assign(gap, { expected, sinceMs: this.#clock.nowMs() })
         if (!append.isDue && !this.#hasPredecessor(append)) {
           if (!mayBeEarly(append, expected) || !(await this.#waitForGap(append, gap, options)))
@@ -121,7 +136,7 @@ export class AppendOrder {
   async #waitForGap(append: Append, gap: Gap, options: OrderOptions): Promise<boolean> {
     const { signal, timeoutMs } = options
     gap.isUploading ??= options.watchUploads?.()
-    while (gap.isUploading?.() && !signal?.aborted) {
+    while (gap.isUploading?.() && !signal?.aborted && !this.#crowdsOut(append)) {
       await this.#wait(append, minResendDelayMs, signal)
       gap.sinceMs = this.#clock.nowMs()
       if (append.isDue) return true
@@ -129,10 +144,21 @@ export class AppendOrder {
     const nowMs = this.#clock.nowMs()
     const gapMs = timeoutMs === undefined ? defaultGapMs : maxGapMs
     const leftMs = Math.min(gap.deadlineMs, gap.sinceMs + gapMs) - nowMs
-    if (leftMs <= 0) return false
+    if (leftMs <= 0 || this.#crowdsOut(append)) return false
     const delayMs = Math.max(minResendDelayMs, nowMs - gap.sinceMs)
     await this.#wait(append, Math.min(delayMs, maxResendDelayMs, leftMs), signal)
     return true
+  }
+
+  #countAsEarly(append: Append): void {
+    if (append.earlyBytes !== undefined) return
+    append.earlyBytes = append.origin.records.reduce((sum, { length }) => sum + length, 0)
+    this.#early.tryTake(append.identity, append.earlyBytes)
+  }
+
+  #crowdsOut({ identity }: Append): boolean {
+    const { waitingCount, capacity } = this.#requestMemory
+    return waitingCount > 0 && this.#early.heldBy(identity) > capacity * maxMemoryShare
   }
 
   #wait(append: Append, delayMs: number, signal: CancelSignal | undefined): Promise<void> {

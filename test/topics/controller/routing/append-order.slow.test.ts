@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
+import { FairBudget } from '../../../../src/base/budgets/fair-budget.js'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
 import {
   AppendOrder,
@@ -46,10 +47,10 @@ test.each([
 /** A partition that commits in 10 ms. `append` returns the outcome and its time. */
 function setUp() {
   const clock = new SimulatedClock()
-  const order = new AppendOrder(clock)
+  const order = new AppendOrder(clock, new FairBudget(1024))
   const producers = new Producers()
   const append = async (sequence: number, options: OrderOptions = {}, failure?: MetastoreError) => {
-    const origin = { producerId: 7n, sequence }
+    const origin = { producerId: 7n, sequence, records: [] }
     const send = async () => {
       const outcome = failure ?? producers.add({ ...origin, dateMs: 0 } as BatchHeader, sequence)
       await new Promise<void>((resolve) => clock.schedule(10, resolve))
