@@ -30,3 +30,4 @@ export type {
   WatchStatus,
 } from './store.js'
 export { type TermStart, TermStarts } from './term-starts.js'
+export { tooManyWatchesReason, type WatchSink } from './watch/index.js'

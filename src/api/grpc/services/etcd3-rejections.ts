@@ -1,5 +1,5 @@
 import type { CallContext } from '../../../net/rpc/call-context.js'
-import { tooManyWatchesReason, type WatchSink } from '../../../store/watch/index.js'
+import { tooManyWatchesReason, type WatchSink } from '../../../store/index.js'
 
 /**
  * etcd3 for Node creates one watch at a time. It reports a rejection, but then waits for that watch
