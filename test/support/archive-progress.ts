@@ -12,16 +12,19 @@ export async function currentRevision(client: RawClient): Promise<number> {
 export async function archivedThrough(endpoint: string): Promise<number> {
   const client = new RawClient(endpoint)
   try {
-    const revision = await currentRevision(client)
-    await waitFor(`revision ${revision} is archived`, async () => {
-      const { members } = await client.call(
-        AdminService.getClusterStatus,
-        GetClusterStatusRequest.create(),
-      )
-      return members.some(({ archive }) => (archive?.archivedRevision ?? 0) >= revision)
-    })
-    return revision
+    return await untilArchived(client)
   } finally {
     client.close()
   }
+}
+
+/** Like {@link archivedThrough}, with a client that may have logged in. */
+export async function untilArchived(client: RawClient): Promise<number> {
+  const revision = await currentRevision(client)
+  await waitFor(`revision ${revision} is archived`, async () => {
+    const request = GetClusterStatusRequest.create()
+    const { members } = await client.call(AdminService.getClusterStatus, request)
+    return members.some(({ archive }) => (archive?.archivedRevision ?? 0) >= revision)
+  })
+  return revision
 }
