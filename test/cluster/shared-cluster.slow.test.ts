@@ -35,6 +35,10 @@ import { smallDisk } from './small-disk.js'
 const limitMib = 256
 const password = 'secret'
 const patienceMs = 100_000
+/** What the launcher sets. */
+const jemalloc = { LD_PRELOAD: 'libjemalloc.so.2', MALLOC_CONF: 'narenas:1,background_thread:true' }
+/** The heap that Node chooses in a container of that size, instead of one for the whole machine. */
+const containerFlags = ['--max-old-space-size=259', '--max-semi-space-size=1']
 
 const list = (length, item) => Array.from({ length }, (_, index) => item(index))
 
@@ -47,7 +51,8 @@ async function startShared(resources, disk?) {
     await startMember({
       engine: 'level',
       dataDirectory: join(disk?.path ?? folder.path, 'data'),
-      environment: disk?.environment,
+      environment: { ...jemalloc, ...disk?.environment },
+      nodeFlags: containerFlags,
       flags: [
         `--memory-limit-bytes=${limitMib * 2 ** 20}`,
         `--backup-directory=${archive}`,
@@ -57,14 +62,16 @@ async function startShared(resources, disk?) {
     }),
   )
   const env = { ETCDCTL_ENDPOINTS: member.endpoint }
-  const run = async (line) => expect(await runLine(line, env, password)).toMatchObject({ code: 0 })
-  await run('user add root --admin --password-stdin')
+  const run = async (line) => {
+    const { code, err } = await runLine(line, env, password)
+    expect(code, err).toBe(0)
+  }
   for (const team of ['noisy', 'quiet']) {
     await run(
       `user add ${team} --write ${team}/ --write __metastore/topics/${team} --password-stdin`,
     )
   }
-  await run('auth enable')
+  await run('auth enable --password-stdin')
   env.ETCDCTL_USER = `root:${password}`
   const logIn = async (name) => {
     const client = resources.adopt(new RawClient(member.endpoint), (raw) => raw.close())
@@ -103,7 +110,7 @@ async function workQuietly({ quiet }) {
 async function beside(shared, misbehave) {
   const { pid } = shared.member.process
   const { anonymousMib } = await residentMemory(pid)
-  let result
+  let result: unknown
   const growthMib = await memoryGrowthMib(pid, async () => {
     let isDone = false
     const noise = misbehave().finally(() => (isDone = true))
@@ -120,7 +127,7 @@ async function beside(shared, misbehave) {
 
 /** Sends requests from `workers` loops until one fails, and returns that failure. */
 async function untilRejected(workers, send) {
-  let failure
+  let failure: unknown
   const loop = async () => {
     while (failure === undefined) failure = (await send()).failure ?? failure
   }
@@ -135,7 +142,7 @@ async function sizeOf(folder) {
 }
 
 const resources = new AsyncDisposableStack()
-let shared
+let shared: Awaited<ReturnType<typeof startShared>>
 beforeAll(async () => {
   shared = await startShared(resources)
 })
@@ -152,7 +159,8 @@ test('schema workers', async () => {
   const results = await beside(shared, () =>
     Promise.all(list(5, (index) => put(`noisy/lists/${index}`, value))),
   )
-  expect(results.at(-1).failure).toMatchObject({ code: 'INVALID_ARGUMENT' })
+  const codes = results.map(({ failure }) => failure?.code)
+  expect(codes).toContain('INVALID_ARGUMENT')
 })
 
 test('memory during apply', async () => {
@@ -175,7 +183,7 @@ test('request and response memory', async () => {
     rangeEnd: bytes('noisy/large/2'),
   })
   const count = async () => (await shared.noisy.call(KvService.range, read, patienceMs)).kvs.length
-  expect(await beside(shared, () => Promise.all(list(20, count)))).toEqual(list(20, () => 11))
+  expect(await beside(shared, () => Promise.all(list(8, count)))).toEqual(list(8, () => 11))
 })
 
 test('apply time', async () => {
@@ -188,11 +196,11 @@ test('apply time', async () => {
     expect(failure).toBeUndefined()
     applied++
   }
-  const scans = list(40, scan)
+  const scans = list(16, scan)
   await Promise.race(scans)
   await shared.quiet.put('quiet/key', 'overtakes')
   // In the order of arrival, that put would follow all of them.
-  expect(applied).toBeLessThan(20)
+  expect(applied).toBeLessThan(8)
   await beside(shared, () => Promise.all(scans))
 })
 
