@@ -34,12 +34,12 @@ test('a repeatedly reopened state behaves like one that stayed open', async () =
 
 test.each([
   [2, 'use the metastore version that wrote them'],
-  [7, 'upgrade metastore'],
+  [8, 'upgrade metastore'],
 ])('rows of format version %d are rejected', async (version, advice) => {
   const engine = new MemoryEngine()
   engine.commit(new Map([['m', Buffer.alloc(41, version)]]), 1)
   await expect(KeyValueState.open(engine)).rejects.toMatchObject({
     code: 'data-directory-unusable',
-    message: `the stored rows have format version ${version}, but this release reads versions 3 to 6: ${advice}`,
+    message: `the stored rows have format version ${version}, but this release reads versions 3 to 7: ${advice}`,
   })
 })
