@@ -6,7 +6,7 @@ import {
 } from '../../wire/index.js'
 import type { RevisionEvents } from '../mvcc/reads/history.js'
 import { withheldValue } from '../mvcc/reads/previous-values.js'
-import { filterEvents, type Watcher } from './watcher.js'
+import { filterEvents, type Watcher, wantsPrevKv } from './watcher.js'
 
 /** Size reserved for a response's fields other than events. */
 const responseOverheadBytes = 64
@@ -67,8 +67,8 @@ export class EventBatch {
   }
 
   /**
-   * Sends the watcher its outstanding events. If the stream is paused, stops and returns the first
-   * unsent revision.
+   * Sends the watcher its outstanding events. If the stream is paused, or the watcher has to read
+   * previous values from history, stops and returns the first unsent revision.
    *
    * A response's fragments are always sent together, because clients cannot handle interleaved
    * responses.
@@ -82,6 +82,8 @@ export class EventBatch {
       if (watcher.state === 'ended') return undefined
       if (stream.paused) return firstRevision
       if (isIncomplete) {
+        // Other watchers may have used up the allowance. From history, it gets its own.
+        if (watcher.state === 'synced') return firstRevision
         stream.endWatch(watcher, previousTooLarge(firstRevision))
         return undefined
       }
@@ -92,6 +94,13 @@ export class EventBatch {
       for (const fragment of fragments) stream.send(new SharedWatchResponse(fragment, id))
     }
     return undefined
+  }
+
+  /** Whether a previous value that the watcher needs was withheld. */
+  isIncompleteFor(watcher: Watcher): boolean {
+    return (
+      wantsPrevKv(watcher.filter) && this.#responsesFor(watcher).some((each) => each.isIncomplete)
+    )
   }
 
   #responsesFor(watcher: Watcher): readonly PreparedResponse[] {

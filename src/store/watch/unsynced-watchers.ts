@@ -2,13 +2,15 @@ import { fromByteString } from '../../base/encoding/bytes.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
+import { KeySet } from '../mvcc/key-set.js'
 import type { HistoryChunk, KeyHistory, RevisionEvents } from '../mvcc/reads/history.js'
 import { EventBatch, memoryBytesOf } from './event-batch.js'
 import { type ChunkContents, EventChunk, type EventChunkOptions } from './event-chunk.js'
+import { afterAllKeys, rangeName } from './interval-index.js'
 import { KeySelection } from './key-selection.js'
 import { type Lane, type Step, UnsyncedQueue } from './unsynced-queue.js'
 import { compactedResponse } from './watch-stream.js'
-import type { Watcher, WatcherStream } from './watcher.js'
+import { rangeOf, type Watcher, type WatcherStream } from './watcher.js'
 
 /**
  * Bounds on rows per read. The limit is halved after a large read and doubled after a small one.
@@ -49,6 +51,8 @@ export class UnsyncedWatchers {
   /** The chunks last read for the lowest revision and for a client's turn. All streams share them. */
   #lowestChunk: EventChunk | undefined
   #turnChunk: EventChunk | undefined
+  /** The chunk last read for one key range alone, named by its first revision and range. */
+  #loneChunk: { readonly name: string; readonly chunk: EventChunk } | undefined
   #newEvents: NewEvents | undefined
   #retryTimer: Timer | undefined
   #rowsPerRead = 128
@@ -152,6 +156,7 @@ export class UnsyncedWatchers {
   #dropChunks(): void {
     this.#lowestChunk = undefined
     this.#turnChunk = undefined
+    this.#loneChunk = undefined
   }
 
   async #load(step: Step): Promise<EventChunk | undefined> {
@@ -217,7 +222,12 @@ export class UnsyncedWatchers {
       let batch = chunk.batchFor(watcher)
       if (batch !== undefined && !(batch instanceof EventBatch)) batch = await batch
       if (batch === undefined) budget.spend(0)
-      if (watcher.state === 'unsynced') this.#sendTo(step, watcher, batch, chunk.lastRevision)
+      if (watcher.state === 'unsynced') {
+        watcher.nextRevision = cohort.rank
+        watcher.mergesRevisions ||= publishedRevision() - cohort.rank >= maxSeparateRevisions
+        if (batch?.isIncompleteFor(watcher)) return visits + (await this.#sendAlone(step, watcher))
+        this.#sendTo(step, watcher, batch, chunk.lastRevision)
+      }
       if (backlog.stream.paused) return visits
       if (!budget.exhausted) continue
       await budget.nextTurn()
@@ -228,10 +238,43 @@ export class UnsyncedWatchers {
     return visits
   }
 
+  /**
+   * Reads only this watcher's keys, so that the previous values of other watchers do not count
+   * towards its limit. Returns the number of events read.
+   */
+  async #sendAlone(step: Step, watcher: Watcher): Promise<number> {
+    const { history, publishedRevision } = this.#options
+    const firstRevision = watcher.nextRevision
+    const range = rangeOf(watcher)
+    const name = `${firstRevision} ${rangeName(range.start, range.end ?? afterAllKeys)}`
+    let chunk = this.#loneChunk?.name === name ? this.#loneChunk.chunk : undefined
+    const isCached = chunk !== undefined
+    if (chunk === undefined) {
+      this.#loneChunk = undefined
+      // The next step cancels it.
+      if (firstRevision < history.compactedRevision) return 0
+      const keys = new KeySet([range])
+      const limits = { maxRows: this.#rowsPerRead, maxBytes: largeReadBytes }
+      const selected = { keys, previousOf: keys }
+      const read = await history.read(firstRevision, publishedRevision(), {
+        ...selected,
+        ...limits,
+      })
+      const revisions = {
+        firstRevision,
+        lastRevision: read.nextRevision - 1,
+        revisions: read.batches,
+      }
+      chunk = await EventChunk.of({ ...selected, ...revisions }, this.#options)
+      this.#loneChunk = { name, chunk }
+    }
+    const batch = await chunk.batchFor(watcher)
+    if (watcher.state === 'unsynced') this.#sendTo(step, watcher, batch, chunk.lastRevision)
+    return isCached ? 0 : Math.max(chunk.keys.length, minRows)
+  }
+
   #sendTo(step: Step, watcher: Watcher, batch: EventBatch | undefined, lastRevision: number): void {
     const { budget, onSynced, publishedRevision } = this.#options
-    watcher.nextRevision = step.cohort.rank
-    watcher.mergesRevisions ||= publishedRevision() - watcher.nextRevision >= maxSeparateRevisions
     const unsentRevision = batch?.sendTo(watcher, budget)
     // It may have been canceled.
     if (watcher.state !== 'unsynced') return

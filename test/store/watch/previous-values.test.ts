@@ -38,3 +38,32 @@ test.each(['live', 'from history'])(
     expect(received().map(({ kv }) => kv.key.toString())).toEqual(Object.keys(sizes))
   },
 )
+
+test.each(['live', 'from history'])(
+  'a watch is not canceled for the previous values of other watches (%s)',
+  async (when) => {
+    const budget = new MemoryBudget(new FakeClock(), 8 * 1024 * 1024)
+    await using cluster = await StoreCluster.start({ budget }, 1)
+    const store = await cluster.leader()
+    const keys = ['a', 'b', 'c', 'd']
+    for (const key of keys)
+      await cluster.wait(store.put({ key: bytes(key), value: Buffer.alloc(600_000, key) }))
+    const startRevision = store.header().revision + 1
+    const deleteAll = () =>
+      cluster.wait(store.deleteRange({ key: bytes('a'), rangeEnd: bytes('z') }))
+    if (when !== 'live') await deleteAll()
+    const ranges = [{ key: 'a', rangeEnd: 'z' }, ...[...keys, 'd'].map((key) => ({ key }))]
+    const sinks = ranges.map((range) => {
+      const sink = new RecordingSink()
+      store.watch(sink).create(watchRequest({ ...range, prevKv: true, startRevision }))
+      return sink
+    })
+    if (when === 'live') await deleteAll()
+    await cluster.clock.until(() => sinks.every(({ responses }) => responses.length > 1))
+
+    const outcomes = sinks.map(({ responses: [, response] }) =>
+      response?.canceled ? 'canceled' : response?.events[0]?.prevKv?.value.toString('utf8', 0, 1),
+    )
+    expect(outcomes).toEqual(['canceled', ...keys, 'd'])
+  },
+)
