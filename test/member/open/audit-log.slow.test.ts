@@ -112,8 +112,10 @@ test('logs changes of users, and each denial once', async () => {
   await post('kv/range', { key: 'k' }, { origin: 'http://other.example' })
   const socket = new WebSocket(`${url.replace('http', 'ws')}/watch?utf8=1`)
   await once(socket, 'open')
-  socket.send(JSON.stringify({ create_request: { key: 'w' } }))
-  await once(socket, 'message')
+  let responses = 0
+  socket.on('message', () => responses++)
+  for (const key of ['v', 'w']) socket.send(JSON.stringify({ create_request: { key } }))
+  await waitFor('both responses', () => responses === 2)
   socket.terminate()
   const lines = await closeAndRead()
   expect(lines).toContainEqual(expect.objectContaining({ action: 'Auth.UserAdd', user: 'ann' }))
@@ -125,6 +127,7 @@ test('logs changes of users, and each denial once', async () => {
     { action: 'KV.Put', error: 'user-name-empty' },
     { action: 'Lock.Lock', outcome: 'denied', error: 'invalid-auth-token', name: 'l' },
     { action: 'HTTP.Request', outcome: 'denied' },
+    { action: 'Watch.Watch', outcome: 'denied', keys: [{ key: 'v' }] },
     { action: 'Watch.Watch', outcome: 'denied', keys: [{ key: 'w' }] },
   ])
 })
@@ -224,7 +227,7 @@ test('logs changes of rules without the text of a schema, and the writes that th
   await expect(client.put('a/k', 'other')).rejects.toMatchObject({ code: 'schema-violation' })
   const quota = { bytes: 1, writes_per_second: 9 }
   await post('metastore/rules/change', { prefix: 'a/', set_quota: quota })
-  expect(await post('kv/put', { key: 'a/k', value: 'secret' })).toMatchObject({ code: 8 })
+  expect(await post('kv/put', { key: 'a/k', value: 'secret' })).toMatchObject({ code: 9 })
   await post('metastore/rules/change', { prefix: 'a/', remove_schema: true })
   const change = { action: 'Rules.Change', outcome: 'ok', keys: [{ key: 'a/', rangeEnd: 'a0' }] }
   expect(await closeAndRead()).toMatchObject([

@@ -1,3 +1,4 @@
+import { type ByteString, fromByteString, toByteString } from '../../../base/encoding/bytes.js'
 import { type ErrorCode, errorCatalogue } from '../../../base/errors/error-catalogue.js'
 import type { MetastoreError } from '../../../base/errors/errors.js'
 import type { CallContext, CallStatus } from '../../../net/rpc/call-context.js'
@@ -10,12 +11,12 @@ import { TopicsService, WatchService } from '../../../wire/generated/services.js
 import type {
   AppendManyRequest,
   AppendManyResponse,
-  WatchCreateRequest,
   WatchRequest,
   WatchResponse,
 } from '../../../wire/index.js'
 import { methodRows } from '../../../wire/methods.js'
 import { credentialsOf } from '../permissions.js'
+import { isEtcd3Release } from '../services/etcd3-rejections.js'
 import { type AuditLog, type AuditOrigin, denials } from './audit-log.js'
 import { actionOf, isDownload } from './audit-methods.js'
 
@@ -23,6 +24,12 @@ type Services = Pick<HostOptions, 'routes' | 'interceptors'>
 
 /** The latest request of each call that has reached the interceptor. */
 type Requests = WeakMap<Sender, unknown>
+
+/** Copies, because a request's keys refer to the socket's read buffer. */
+interface WatchedKeys {
+  readonly key: ByteString
+  readonly rangeEnd: ByteString
+}
 
 /** Adds auditing to the services, and with that to gRPC, JSON and WebSocket requests. */
 export function withAudit({ routes, interceptors = [] }: Services, log: AuditLog): Services {
@@ -57,7 +64,8 @@ function auditInterceptor(log: AuditLog, requests: Requests): Interceptor {
       requests.set(context, undefined)
       context.onEnd((status) => onEnd(context, status))
     }
-    return { onCall, onRequest }
+    // A watch is logged with its own keys, and its stream may stay open for long.
+    return path === WatchService.watch.path ? { onCall } : { onCall, onRequest }
   }
 }
 
@@ -112,16 +120,30 @@ function withSenderDenials(route: Route, log: AuditLog, requests: Requests): Rou
 function withWatchDenials(route: Route, log: AuditLog): Route {
   if (route.method.path !== WatchService.watch.path || !('stream' in route)) return route
   return observed<WatchRequest, WatchResponse>(route, (context) => {
-    const running = new Map<bigint, WatchCreateRequest | undefined>()
-    // The handler responds to each create request before it reads the next.
-    return ({ created, canceled, watchId, cancelReason }, latestRequest) => {
-      const latest = latestRequest?.createRequest
-      if (created && !canceled) running.set(watchId, latest)
-      if (!canceled) return
-      const request = created ? latest : running.get(watchId)
-      if (!created) running.delete(watchId)
-      const error = denials.find((code) => cancelReason.endsWith(errorCatalogue[code].message))
-      if (error) log.record({ action: 'Watch.Watch', origin: originOf(context), request, error })
+    const running = new Map<bigint, WatchedKeys | undefined>()
+    // The handler responds to create requests in their order.
+    const unanswered: WatchedKeys[] = []
+    return {
+      onRequest({ createRequest }) {
+        if (createRequest === undefined) return
+        const { key, rangeEnd } = createRequest
+        unanswered.push({ key: toByteString(key), rangeEnd: toByteString(rangeEnd) })
+      },
+      onResponse(response) {
+        const { created, canceled, watchId, cancelReason } = response
+        if (created && !canceled && !isEtcd3Release(response))
+          running.set(watchId, unanswered.shift())
+        if (!canceled) return
+        const keys = created ? unanswered.shift() : running.get(watchId)
+        if (!created) running.delete(watchId)
+        const error = denials.find((code) => cancelReason.endsWith(errorCatalogue[code].message))
+        if (error === undefined) return
+        const request = keys && {
+          key: fromByteString(keys.key),
+          rangeEnd: fromByteString(keys.rangeEnd),
+        }
+        log.record({ action: 'Watch.Watch', origin: originOf(context), request, error })
+      },
     }
   })
 }
@@ -129,10 +151,13 @@ function withWatchDenials(route: Route, log: AuditLog): Route {
 /** Each batch of an AppendMany is logged as the Append that it replaces, with its own outcome. */
 function withBatchLines(route: Route, log: AuditLog): Route {
   if (route.method.path !== TopicsService.appendMany.path || !('stream' in route)) return route
-  return observed<AppendManyRequest, AppendManyResponse>(
-    route,
-    (context) =>
-      ({ results }, sent) => {
+  return observed<AppendManyRequest, AppendManyResponse>(route, (context) => {
+    let sent: AppendManyRequest | undefined
+    return {
+      onRequest(request) {
+        sent = request
+      },
+      onResponse({ results }) {
         const origin = originOf(context)
         for (const { batch, baseOffset, errorCode } of results) {
           const request = { topic: sent?.topic, ...sent?.batches[batch] }
@@ -142,31 +167,42 @@ function withBatchLines(route: Route, log: AuditLog): Route {
           log.record({ action: 'Topics.Append', origin, request, ...outcome })
         }
       },
-  )
+    }
+  })
 }
 
-/** Shows each response, even one for a client that has left, to its call's observer, with the latest request. */
+interface Observer<Request, Response> {
+  onRequest(request: Request): void
+  onResponse(response: Response): void
+}
+
+/** Shows each request and response, even one for a client that has left, to its call's observer. */
 function observed<Request, Response>(
   route: StreamRoute,
-  observerOf: (context: CallContext) => (response: Response, latest: Request | undefined) => void,
+  observerOf: (context: CallContext) => Observer<Request, Response>,
 ): Route {
   const stream: StreamHandler<Request, Response> = (requests, sink, context) => {
-    const observe = observerOf(context)
-    let latest: Request | undefined
-    async function* remembered(): AsyncGenerator<Request> {
-      for await (const request of requests) {
-        latest = request
-        yield request
-      }
+    const observer = observerOf(context)
+    const unread = requests[Symbol.asyncIterator]()
+    // Not a generator, which would keep the latest request while the stream is idle.
+    const next = async () => {
+      const result = await unread.next()
+      if (!result.done) observer.onRequest(result.value)
+      return result
     }
+    const close = async () => (await unread.return?.()) ?? { done: true as const, value: undefined }
     const observing: ResponseSink<Response> = {
       send(response) {
-        observe(response, latest)
+        observer.onResponse(response)
         return sink.send(response)
       },
       onDrain: (listener) => sink.onDrain(listener),
     }
-    return route.stream(remembered(), observing, context)
+    return route.stream(
+      { [Symbol.asyncIterator]: () => ({ next, return: close }) },
+      observing,
+      context,
+    )
   }
   return { ...route, stream: stream as StreamHandler<unknown, unknown> }
 }

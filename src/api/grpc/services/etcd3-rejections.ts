@@ -1,5 +1,13 @@
 import type { CallContext } from '../../../net/rpc/call-context.js'
 import { tooManyWatchesReason, type WatchSink } from '../../../store/index.js'
+import type { WatchResponse } from '../../../wire/index.js'
+
+const releases = new WeakSet<WatchResponse>()
+
+/** Whether this is the second response to one create request. See {@link withEtcd3Release}. */
+export function isEtcd3Release(response: WatchResponse): boolean {
+  return releases.has(response)
+}
 
 /**
  * etcd3 for Node creates one watch at a time. It reports a rejection, but then waits for that watch
@@ -17,7 +25,9 @@ export function withEtcd3Release(
     send(response) {
       const hasRoom = sink.send(response)
       if (response.cancelReason !== tooManyWatchesReason || !wantsProgress()) return hasRoom
-      return sink.send({ ...response, canceled: false, cancelReason: '' })
+      const release = { ...response, canceled: false, cancelReason: '' }
+      releases.add(release)
+      return sink.send(release)
     },
   }
 }
