@@ -49,8 +49,10 @@ const expiryPace: Pace = { maxBatch: 25, pauseMs: 4, retryDelayMs: 500 }
 
 /** Forwarded reads in flight. They leave most of the requests to the leader for renewals. */
 const maxForwardedReads = 256
-/** A list of keys or leases can be large, and counts as this many. */
-const listWeight = 32
+/** The keys and leases in unfinished lists. A longer list runs alone. */
+const maxListedItems = 65_536
+/** Their keys may be long, so at most 8 lists run at a time. */
+const minListItems = maxListedItems / 8
 /** The memory of a listed key or lease, besides the key's bytes. */
 const listItemBytes = 128
 
@@ -81,8 +83,8 @@ interface LeaderCall<Response> {
   readonly codec: Codec<Response>
   /** Handles the request locally when this member is the leader. */
   readonly own: () => Promise<Response>
-  /** Its part of {@link maxForwardedReads}. Undefined for a renewal. */
-  readonly weight?: number
+  /** Whether it counts towards {@link maxForwardedReads}, unlike a renewal. */
+  readonly isRead?: boolean
 }
 
 /**
@@ -98,6 +100,7 @@ export class LeaseService {
   /** Shorter TTLs are rounded up to this value. */
   readonly #minTtlSeconds: number
   readonly #forwardedReads = new FairBudget(maxForwardedReads)
+  readonly #lists = new FairBudget(maxListedItems)
   #isLeader = false
   #isPaused = false
 
@@ -238,28 +241,52 @@ export class LeaseService {
     options: CallerOptions,
   ): Promise<LeaseTimeToLiveResponse> {
     const leaseTimeToLive = LeaseTimeToLiveRequest.create(init)
-    const response = await this.#fromLeader(options, {
+    const call = {
       request: { leaseTimeToLive },
       codec: LeaseTimeToLiveResponse,
       own: () => this.#leaderLeases.timeToLive(leaseTimeToLive, options),
-      weight: leaseTimeToLive.keys ? listWeight : 1,
-    })
-    if (response.keys.length > 0) await this.#catchUp(options)
-    this.#requireKeys(response.keys, 'read', options)
-    return response
+      isRead: true,
+    }
+    const read = async (deadlineMs?: number) => {
+      const response = await this.#fromLeader(options, call, deadlineMs)
+      if (response.keys.length > 0) await this.#catchUp(options)
+      this.#requireKeys(response.keys, 'read', options)
+      return response
+    }
+    if (!leaseTimeToLive.keys) return read()
+    const count = this.#parts.state.keyValues.attachedKeyCount(leaseTimeToLive.id)
+    return this.#listInTurn(count, options, read)
   }
 
-  async list(options: CallerOptions): Promise<LeaseLeasesResponse> {
-    const response = await this.#fromLeader(options, {
+  list(options: CallerOptions): Promise<LeaseLeasesResponse> {
+    const call = {
       request: { leaseLeases: LeaseLeasesRequest.create() },
       codec: LeaseLeasesResponse,
       own: () => this.#leaderLeases.list(options),
-      weight: listWeight,
-    })
-    const leases = response.leases.map(({ id }) => id)
-    await this.#catchUp(options)
-    this.#requireKeysOf(leases, 'read', options)
-    return response
+      isRead: true,
+    }
+    return this.#listInTurn(
+      this.#parts.state.keyValues.leases.size,
+      options,
+      async (deadlineMs) => {
+        const response = await this.#fromLeader(options, call, deadlineMs)
+        const leases = response.leases.map(({ id }) => id)
+        await this.#catchUp(options)
+        this.#requireKeysOf(leases, 'read', options)
+        return response
+      },
+    )
+  }
+
+  /** A list stays in memory until its permissions are checked. `count` is this member's estimate. */
+  #listInTurn<Response>(
+    count: number,
+    options: CallOptions,
+    list: (deadlineMs: number) => Promise<Response>,
+  ): Promise<Response> {
+    const deadlineMs = this.#parts.clock.nowMs() + this.#parts.requestTimeoutMs
+    const items = Math.min(maxListedItems, Math.max(minListItems, count))
+    return this.#lists.run(items, options, () => list(deadlineMs))
   }
 
   /**
@@ -318,9 +345,9 @@ export class LeaseService {
   async #fromLeader<Response extends { header: ResponseHeader | undefined }>(
     options: CallOptions,
     call: LeaderCall<Response>,
+    deadlineMs = this.#parts.clock.nowMs() + this.#parts.requestTimeoutMs,
   ): Promise<Response> {
-    const { clock, requestTimeoutMs, headers } = this.#parts
-    const deadlineMs = clock.nowMs() + requestTimeoutMs
+    const { headers } = this.#parts
     const own = await this.#ifLeading(call.own)
     const response = own ?? (await this.#ask(options, call, deadlineMs))
     response.header = headers.now()
@@ -336,7 +363,7 @@ export class LeaseService {
 
   async #ask<Response>(
     options: CallOptions,
-    { request, codec, weight }: LeaderCall<Response>,
+    { request, codec, isRead }: LeaderCall<Response>,
     deadlineMs: number,
   ): Promise<Response> {
     const encoded = ForwardedRequest.encode(ForwardedRequest.create(request))
@@ -346,9 +373,7 @@ export class LeaseService {
         signal: options.signal,
         timeoutMs: deadlineMs - clock.nowMs(),
       })
-    return codec.decode(
-      await (weight === undefined ? forward() : this.#forwardedReads.run(weight, options, forward)),
-    )
+    return codec.decode(await (isRead ? this.#forwardedReads.run(1, options, forward) : forward()))
   }
 }
 
