@@ -35,6 +35,8 @@ const storedFormats = {
   replicaInventory: { name: 'replica inventory', introducedIn: { 1: '0.2.1' } },
   /** `partitions/clock-steps.json`. Earlier releases ignore it, and its absence needs no migration. */
   clockSteps: { name: 'clock steps', introducedIn: { 1: '0.10.0' } },
+  /** An entry of a partition's log. The store requires this release before the first one, and its absence needs no migration. */
+  producerExpiry: { name: 'producer expiry', introducedIn: { 1: '0.12.0' } },
   /** A key under `__metastore/deletions/`. Earlier releases ignore it, so it does not raise `min-version`. */
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A key under `__metastore/lineages/`. Earlier releases ignore it, and its absence needs no migration. */

@@ -1,5 +1,5 @@
 import { abortable, writeCanceledError } from '../base/async/cancel-signal.js'
-import type { Caller } from '../base/caller.js'
+import { type Caller, program } from '../base/caller.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { requireReason } from '../base/reason.js'
 import { isPromise } from '../base/runtime/realm.js'
@@ -12,7 +12,13 @@ import {
   proposalIdBytes,
   type RaftNode,
 } from '../consensus/driver/index.js'
-import { type ChangeMembers, Command, CommandHeader, Writer } from '../wire/index.js'
+import {
+  type ChangeMembers,
+  Command,
+  CommandHeader,
+  LeaseCheckpointRequest,
+  Writer,
+} from '../wire/index.js'
 import { type ApplyTurns, needsTurn } from './apply-turns.js'
 import { type AuthTable, type CommandResponse, Rejection } from './mvcc/index.js'
 import { type ApplyCost, type CostParts, estimateCost } from './proposal-rules/apply-cost.js'
@@ -151,6 +157,17 @@ export class Proposer {
     }
     if (!auth.isEnabled) return this.#propose(commandOf(init, undefined), options)
     return this.#proposeFor(caller, auth, init, options)
+  }
+
+  /**
+   * Rules out members before this release, with an entry that changes nothing else.
+   * @throws MetastoreError `not-capable` while a member runs an earlier one
+   */
+  async requireVersion(requiredVersion: string, options: ProposeOptions): Promise<void> {
+    if (this.#parts.versions.isRequired(requiredVersion)) return
+    const header = CommandHeader.create({ ...internalHeader, requiredVersion })
+    const leaseCheckpoint = LeaseCheckpointRequest.create()
+    await this.propose({ header, leaseCheckpoint }, { ...options, caller: program })
   }
 
   /**

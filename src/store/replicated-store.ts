@@ -331,6 +331,9 @@ export class ReplicatedStore implements Store {
     if (this.auth.status(asProgram).enabled) requireRecordedUrls(members, { replaces, peerUrls })
   }
 
+  readonly requireVersion = (version: string, options: CallOptions): Promise<void> =>
+    this.#parts.proposer.requireVersion(version, options)
+
   clusterVersion(): string | undefined {
     return this.#parts.versions.cluster
   }

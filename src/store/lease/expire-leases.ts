@@ -1,7 +1,7 @@
 import { program } from '../../base/caller.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { isOlder } from '../../base/version.js'
-import { CommandHeader, LeaseCheckpointRequest, LeaseRevokeRequest } from '../../wire/index.js'
+import { CommandHeader, LeaseRevokeRequest } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type Lease, namedGrantsVersion } from '../mvcc/index.js'
 import { internalHeader } from '../proposal-rules/headers.js'
@@ -23,7 +23,9 @@ export async function expireLeases(
   const { proposer, state } = parts
   const { leases, requiredVersion } = state.keyValues
   const expired = ids.flatMap((id) => leases.get(id) ?? [])
-  if (isOlder(requiredVersion, namedGrantsVersion)) await enableNamedGrants(proposer, term)
+  // Every later grant records its index, so it cannot be confused with an earlier one, which has none.
+  if (isOlder(requiredVersion, namedGrantsVersion))
+    await proposer.requireVersion(namedGrantsVersion, { onlyInTerm: term })
   const revoke = async ({ id, grantIndex = 0 }: Lease) => {
     const header = CommandHeader.create({ ...namedGrantsHeader, expiredGrant: { grantIndex } })
     const leaseRevoke = LeaseRevokeRequest.create({ id })
@@ -41,13 +43,4 @@ export async function expireLeases(
       throw outcome.reason
     }
   }
-}
-
-/**
- * Raises the state's required version with a no-op entry. Every later grant records its index, so
- * it cannot be confused with an earlier grant, which has none.
- */
-async function enableNamedGrants(proposer: StoreContext['proposer'], term: number): Promise<void> {
-  const command = { header: namedGrantsHeader, leaseCheckpoint: LeaseCheckpointRequest.create() }
-  await proposer.propose(command, { onlyInTerm: term, caller: program })
 }

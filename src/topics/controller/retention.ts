@@ -1,12 +1,16 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { Job } from '../../base/async/jobs.js'
 import { quote } from '../../base/encoding/quoting.js'
+import { hasCode } from '../../base/errors/errors.js'
 import type { Retention } from '../partitions/index.js'
 import { logTopicError, startBrokerJob } from './broker-jobs.js'
 import type { BrokerContext } from './context.js'
 import type { Metadata } from './metadata/metadata.js'
 import { groupIdOf, type TopicMetadata } from './metadata/metadata-schema.js'
 import { invalidTopic } from './placement/placement.js'
+
+/** An earlier release would keep the producers, and so accept appends that the others reject. */
+const expiryVersion = '0.12.0'
 
 const names = ['retention.ms', 'retention.bytes'] as const
 
@@ -31,12 +35,17 @@ export interface CleanerOptions
   readonly metadata: Metadata
 }
 
-/** Enforces retention on the partitions that this member leads. */
+/** Enforces retention, and expires idle producers, on the partitions that this member leads. */
 export function startCleaner(options: CleanerOptions): Job {
   return startBrokerJob('removing old records', options, async (closing) => {
     for (const topic of [...options.metadata.topics.values()]) {
       if (topic.config.size > 0) await clean(topic, options, closing)
     }
+    await options.groups
+      .expireProducers(() => options.store.requireVersion(expiryVersion, { signal: closing }))
+      .catch((error: unknown) => {
+        if (!hasCode(error, 'not-capable')) throw error
+      })
   })
 }
 

@@ -278,6 +278,14 @@ export class PartitionGroups {
   }
 
   /**
+   * Proposes to forget idle producers of the partitions that this member leads, if their topic is
+   * short of memory for them. `enable` must ensure that every member understands such entries.
+   */
+  async expireProducers(enable: () => Promise<void>): Promise<void> {
+    for (const { writer } of [...this.#replicas.values()]) await writer.expireProducers(enable)
+  }
+
+  /**
    * Confirms leadership with ReadIndex. Rejects with `not-leader`, `leader-changed` or
    * `request-timed-out`.
    */

@@ -1,13 +1,13 @@
 import { isWithinShare } from '../../base/budgets/shared-limit.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { maxProducers } from './records/producers.js'
+import { includedProducers, maxProducers } from './records/producers.js'
 
 /** The approximate memory of a remembered producer. */
 const producerBytes = 300
-/** So many fit in the memory that the replica limit allows for each replica. */
-const includedProducers = 64
 /** Alone, a topic may use 8/9 of the memory. */
 const shareWeight = 8
+/** Alone, a topic's idle producers expire once it uses 2/3 of the memory. */
+const expiryWeight = 2
 
 interface CountedReplica {
   readonly topicId: number
@@ -16,7 +16,7 @@ interface CountedReplica {
 
 /**
  * Bounds the producers that all replicas of a member remember. Replicas must forget alike, whatever
- * their memory, so it is the leader that rejects new ones.
+ * their memory, so it is the leader that proposes to expire idle ones, and rejects new ones.
  */
 export class ProducerMemory {
   readonly #capacity: number
@@ -36,6 +36,12 @@ export class ProducerMemory {
       if (producerCount > includedProducers) this.#add(topicId, producerCount - includedProducers)
   }
 
+  /** Whether the topic is so close to its share that its idle producers should expire. */
+  isShort(topicId: number): boolean {
+    const left = Math.max(0, this.#capacity - this.#total)
+    return !isWithinShare(this.#byTopic.get(topicId) ?? 0, left, expiryWeight)
+  }
+
   /**
    * Accounts for a producer's first append to a partition.
    * @throws MetastoreError `too-many-requests`
@@ -46,7 +52,7 @@ export class ProducerMemory {
     const held = this.#byTopic.get(topicId) ?? 0
     if (!isWithinShare(held + 1, this.#capacity - this.#total - 1, shareWeight)) {
       const message =
-        'too many producers: the topic has used its share of the memory for them; reuse producers, re-create the topic or give the members more memory'
+        'too many producers: the topic has used its share of the memory for them; retry in a minute, reuse producers or give the members more memory'
       throw new MetastoreError('too-many-requests', message)
     }
     this.#add(topicId, 1)

@@ -165,10 +165,16 @@ test("one topic's producers leave room for another's", async () => {
   expect(await cluster.append('next', 1n, { producerId: 1n, sequence: 1 })).toBe(152)
   expect(await cluster.append('without a producer')).toBe(153)
 
-  await cluster.delete()
-  await cluster.create(3)
-  await cluster.clock.advance(100)
-  expect(await accepted('orders', 100)).toBe(100)
+  await cluster.clock.advance(45_000)
+  expect(await codeOf(cluster.append('early', 1n, { producerId: 500n }))).toBe('too-many-requests')
+  const next = { producerId: 2n, sequence: 1 }
+  expect(await cluster.append('active', 1n, next)).toBe(154)
+
+  await cluster.clock.advance(30_000)
+  expect(await cluster.append('new', 1n, { producerId: 500n })).toBe(155)
+  expect(await cluster.append('active', 1n, next)).toBe(154)
+  const forgotten = cluster.append('idle', 1n, { producerId: 3n, sequence: 1 })
+  expect(await codeOf(forgotten)).toBe('sequence-out-of-order')
 })
 
 test("one user's topics leave replicas for another's, and root may take all", async () => {

@@ -254,6 +254,7 @@ function asObject(groups: PartitionGroups): PartitionGroups {
     read: (...args) => groups.read(...args),
     exportRecords: (...args) => groups.exportRecords(...args),
     removeOld: (...args) => groups.removeOld(...args),
+    expireProducers: (...args) => groups.expireProducers(...args),
     confirmLeadership: (...args) => groups.confirmLeadership(...args),
     transferLeadership: (...args) => groups.transferLeadership(...args),
     changeReplicas: (...args) => groups.changeReplicas(...args),

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
-import { configurationError } from '../../../base/errors/errors.js'
+import { configurationError, hasCode } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
 import { createWithReplicas, type RemoteStore } from '../../../client/index.js'
 import { advise } from '../../../domain/remedies/advise.js'
@@ -56,7 +56,7 @@ class TopicCommand {
   readonly #process: CommandProcess
   readonly #name: string
   /** Makes retried appends idempotent. */
-  readonly #producerId = randomBytes(8).readBigUInt64LE()
+  #producerId = randomBytes(8).readBigUInt64LE()
   #appends = 0
 
   constructor(store: RemoteStore, command: TopicSubcommand, process: CommandProcess) {
@@ -265,9 +265,22 @@ class TopicCommand {
   }
 
   async #appendBatch(partition: number, records: Buffer[]): Promise<void> {
-    const origin = { producerId: this.#producerId, sequence: this.#appends++ }
-    const request = { topic: this.#name, partition, records, ...origin }
-    const { baseOffset } = await this.#retried(TopicsService.append, request)
+    const append = () => {
+      const origin = { producerId: this.#producerId, sequence: this.#appends++ }
+      return this.#retried(TopicsService.append, {
+        topic: this.#name,
+        partition,
+        records,
+        ...origin,
+      })
+    }
+    const { baseOffset } = await append().catch((error: unknown) => {
+      if (!hasCode(error, 'sequence-out-of-order')) throw error
+      // The partition has forgotten this producer while its input was silent.
+      this.#producerId = randomBytes(8).readBigUInt64LE()
+      this.#appends = 0
+      return append()
+    })
     this.#printJson({ partition, offset: baseOffset, count: records.length })
     const offsets = records.length === 1 ? '' : ` to ${baseOffset + records.length - 1}`
     this.#print(`partition ${partition}, offset ${baseOffset}${offsets}`)

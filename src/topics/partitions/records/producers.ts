@@ -1,10 +1,12 @@
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
-import type { AppendOrigin, BatchHeader } from './record-batch.js'
+import type { AppendOrigin, BatchHeader, ProducerExpiry } from './record-batch.js'
 
 /** How many recent appends per producer can be retried. */
 export const maxAppendsInFlight = 16
 export const maxProducers = 10_000
+/** So many fit in the memory that the replica limit allows for each replica. */
+export const includedProducers = 64
 /** Minimum time a producer is retained after its last append. */
 const keptMs = 60_000
 
@@ -100,6 +102,25 @@ export class Producers {
   /** Whether every remembered append starts before `endOffset`. */
   areBefore(endOffset: number): boolean {
     return [...this.#known.values()].every(({ offsets }) => Math.max(...offsets) < endOffset)
+  }
+
+  /** What to propose to free memory: up to the older half expires. Undefined if none is idle. */
+  expiryAt(dateMs: number): ProducerExpiry | undefined {
+    const keptCount = Math.max(includedProducers, Math.ceil(this.count / 2))
+    const expiry = { idleSinceMs: dateMs - keptMs, keptCount }
+    const [oldest] = this.#known.values()
+    return oldest !== undefined && this.#expires(oldest, expiry) ? expiry : undefined
+  }
+
+  expire(expiry: ProducerExpiry): void {
+    for (const oldest of this.#known.values()) {
+      if (!this.#expires(oldest, expiry)) return
+      this.#known.delete(oldest.id)
+    }
+  }
+
+  #expires({ dateMs }: Producer, { idleSinceMs, keptCount }: ProducerExpiry): boolean {
+    return this.count > keptCount && dateMs <= idleSinceMs
   }
 
   #makeRoom(dateMs: number): boolean {

@@ -58,6 +58,30 @@ export function encodeRemoval({ from, to, bytes }: Removal): Buffer {
   return data
 }
 
+/** Forgets a partition's least recently used producers. Encoded like a removal from offset -1. */
+export interface ProducerExpiry {
+  /** Producers that appended after this time stay. */
+  readonly idleSinceMs: number
+  /** At least this many stay. */
+  readonly keptCount: number
+}
+
+const expiryMark = -1
+
+export function encodeExpiry({ idleSinceMs, keptCount }: ProducerExpiry): Buffer {
+  const data = Buffer.alloc(headerBytes)
+  data.writeDoubleLE(expiryMark, 4)
+  data.writeDoubleLE(idleSinceMs, 12)
+  data.writeDoubleLE(keptCount, 20)
+  return data
+}
+
+/** Returns undefined for any other entry. */
+export function decodeExpiry(data: Buffer): ProducerExpiry | undefined {
+  if (countRecords(data) > 0 || data.readDoubleLE(4) !== expiryMark) return undefined
+  return { idleSinceMs: data.readDoubleLE(12), keptCount: data.readDoubleLE(20) }
+}
+
 /** Returns undefined for a record batch. */
 export function decodeRemoval(data: Buffer): Removal | undefined {
   if (countRecords(data) > 0) return undefined

@@ -3,7 +3,13 @@ import { emptyBuffer } from '../../../base/encoding/bytes.js'
 import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import { Producers } from './producers.js'
-import { type AppendOrigin, decodeRemoval, headerOf, type Removal } from './record-batch.js'
+import {
+  type AppendOrigin,
+  decodeExpiry,
+  decodeRemoval,
+  headerOf,
+  type Removal,
+} from './record-batch.js'
 import {
   type AgeLimit,
   BatchReader,
@@ -119,7 +125,7 @@ export class Records {
     return this.#newBytes + this.#ignoredBytes
   }
 
-  get producers(): Pick<Producers, 'count' | 'has'> {
+  get producers(): Pick<Producers, 'count' | 'has' | 'expiryAt'> {
     return this.#producers
   }
 
@@ -134,7 +140,12 @@ export class Records {
    */
   add(data: Buffer): number | MetastoreError {
     const removal = decodeRemoval(data)
-    if (removal !== undefined) return this.#remove(removal)
+    if (removal !== undefined) {
+      const expiry = decodeExpiry(data)
+      if (expiry === undefined) return this.#remove(removal)
+      this.#producers.expire(expiry)
+      return this.#firstOffset
+    }
     const header = headerOf(data)
     const baseOffset = this.#producers.add(header, this.#endOffset)
     if (baseOffset !== this.#endOffset) {

@@ -45,7 +45,7 @@ export interface ReplicaOptions {
   readonly onReplicasChange: () => void
   /** Whose shares of the disk and the memory it uses. */
   readonly topicId: number
-  readonly producerMemory: Pick<ProducerMemory, 'admit'>
+  readonly producerMemory: Pick<ProducerMemory, 'admit' | 'isShort'>
   readonly unflushed: Pick<UnflushedRecords, 'isExcessive'>
   readonly space: PartitionSpace
   /** Called when another replica shows that the local log cannot be trusted. */

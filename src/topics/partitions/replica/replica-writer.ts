@@ -8,6 +8,7 @@ import type { RecordAges } from '../records/record-ages.js'
 import {
   type AppendOrigin,
   encodedBytes,
+  encodeExpiry,
   encodeRecords,
   encodeRemoval,
 } from '../records/record-batch.js'
@@ -41,7 +42,7 @@ interface ReplicaWriterOptions extends Pick<ReplicaOptions, 'topicId' | 'produce
   readonly onWork: () => void
 }
 
-/** Proposes the entries that change a partition's records: appends and removals. */
+/** Proposes the entries that change a partition's records: appends, removals and expiries. */
 export class ReplicaWriter {
   readonly #options: ReplicaWriterOptions
 
@@ -80,6 +81,18 @@ export class ReplicaWriter {
     const removal = await retriable(records.findOld(age, maxBytes))
     if (removal === undefined || state.isStopped || space.stall.error !== undefined) return
     raft.propose([{ data: encodeRemoval(removal) }])
+    onWork()
+  }
+
+  /** See `PartitionGroups.expireProducers`. */
+  async expireProducers(enable: () => Promise<void>): Promise<void> {
+    const { topicId, raft, state, records, producerMemory, dates, space, onWork } = this.#options
+    if (!producerMemory.isShort(topicId) || raft.status().role !== 'leader') return
+    const expiry = records.producers.expiryAt(Math.floor(dates.read()))
+    if (expiry === undefined) return
+    await enable()
+    if (state.isStopped || space.stall.error !== undefined) return
+    raft.propose([{ data: encodeExpiry(expiry) }])
     onWork()
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import {
+  encodeExpiry,
   encodeRecords,
   encodeRemoval,
 } from '../../../../src/topics/partitions/records/record-batch.js'
@@ -59,4 +60,18 @@ test('a store that skips offsets violates an invariant at the next flush', async
   records.add(batch(0))
   store.skipTo(5)
   await expect(records.flush(() => {})).rejects.toMatchObject({ code: 'invariant-violated' })
+})
+
+test('an expiry forgets the oldest idle producers, down to its count', () => {
+  const records = new Records(new MemoryRecordStore())
+  const ids = [1n, 2n, 3n, 4n]
+  for (const producerId of ids)
+    records.add(encodeRecords([Buffer.alloc(1)], { producerId, sequence: 0 }, Number(producerId)))
+  const known = () => ids.filter((id) => records.producers.has(id))
+  // Format 1 of { idleSinceMs: 1, keptCount: 2 }.
+  records.add(Buffer.from('00000000000000000000f0bf000000000000f03f0000000000000040', 'hex'))
+  expect(known()).toEqual([2n, 3n, 4n])
+  records.add(encodeExpiry({ idleSinceMs: 4, keptCount: 2 }))
+  expect(known()).toEqual([3n, 4n])
+  expect([records.firstOffset, records.endOffset]).toEqual([0, 4])
 })
