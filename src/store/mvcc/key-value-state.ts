@@ -23,7 +23,9 @@ import {
   type HistoryReadOptions,
   type HistoryScan,
   type KeyHistory,
+  type RevisionEvents,
   readHistory,
+  reloadPrevious,
   scanHistory,
 } from './reads/history.js'
 import { storedSize } from './reads/key-reader.js'
@@ -417,6 +419,13 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     const bounded = { ...options, maxPreviousBytes: this.#maxPreviousBytes }
     return this.#withReader(compactedRevision, (reader) =>
       readHistory(reader, compactedRevision, fromRevision, toRevision, bounded),
+    )
+  }
+
+  reloadPrevious(revisions: readonly RevisionEvents[]): Promise<RevisionEvents[]> {
+    const { compactedRevision } = this.#committed
+    return this.#withReader(compactedRevision, (reader) =>
+      reloadPrevious(reader, compactedRevision, revisions, this.#maxPreviousBytes),
     )
   }
 

@@ -55,6 +55,18 @@ export class EventBatch {
     return (this.#revisions[0] as RevisionEvents).revision
   }
 
+  get revisions(): readonly RevisionEvents[] {
+    return this.#revisions
+  }
+
+  /** Returns a batch with other events for the same revisions. */
+  with([first, ...later]: readonly RevisionEvents[]): EventBatch {
+    const batch = new EventBatch(this.#options, first as RevisionEvents)
+    for (const events of later) batch.add(events)
+    batch.extendTo(this.#lastRevision)
+    return batch
+  }
+
   /** Adds a later revision. Do not call it after {@link sendTo}. */
   add(events: RevisionEvents): void {
     this.#revisions.push(events)

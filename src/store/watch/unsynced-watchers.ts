@@ -2,15 +2,13 @@ import { fromByteString } from '../../base/encoding/bytes.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
-import { KeySet } from '../mvcc/key-set.js'
 import type { HistoryChunk, KeyHistory, RevisionEvents } from '../mvcc/reads/history.js'
 import { EventBatch, memoryBytesOf } from './event-batch.js'
 import { type ChunkContents, EventChunk, type EventChunkOptions } from './event-chunk.js'
-import { afterAllKeys, rangeName } from './interval-index.js'
 import { KeySelection } from './key-selection.js'
 import { type Lane, type Step, UnsyncedQueue } from './unsynced-queue.js'
 import { compactedResponse } from './watch-stream.js'
-import { rangeOf, type Watcher, type WatcherStream } from './watcher.js'
+import type { Watcher, WatcherStream } from './watcher.js'
 
 /**
  * Bounds on rows per read. The limit is halved after a large read and doubled after a small one.
@@ -51,8 +49,8 @@ export class UnsyncedWatchers {
   /** The chunks last read for the lowest revision and for a client's turn. All streams share them. */
   #lowestChunk: EventChunk | undefined
   #turnChunk: EventChunk | undefined
-  /** The chunk last read for one key range alone, named by its first revision and range. */
-  #loneChunk: { readonly name: string; readonly chunk: EventChunk } | undefined
+  /** Only the last, because each may hold a revision's whole allowance of previous values. */
+  #reloaded: { readonly original: EventBatch; readonly batch: EventBatch } | undefined
   #newEvents: NewEvents | undefined
   #retryTimer: Timer | undefined
   #rowsPerRead = 128
@@ -156,7 +154,7 @@ export class UnsyncedWatchers {
   #dropChunks(): void {
     this.#lowestChunk = undefined
     this.#turnChunk = undefined
-    this.#loneChunk = undefined
+    this.#reloaded = undefined
   }
 
   async #load(step: Step): Promise<EventChunk | undefined> {
@@ -225,7 +223,12 @@ export class UnsyncedWatchers {
       if (watcher.state === 'unsynced') {
         watcher.nextRevision = cohort.rank
         watcher.mergesRevisions ||= publishedRevision() - cohort.rank >= maxSeparateRevisions
-        if (batch?.isIncompleteFor(watcher)) return visits + (await this.#sendAlone(step, watcher))
+        if (batch?.isIncompleteFor(watcher)) {
+          batch = await this.#reload(batch)
+          if (watcher.state === 'unsynced') this.#sendTo(step, watcher, batch, chunk.lastRevision)
+          // This may have taken as long as a read, so other clients get their turn.
+          return visits + minRows
+        }
         this.#sendTo(step, watcher, batch, chunk.lastRevision)
       }
       if (backlog.stream.paused) return visits
@@ -239,38 +242,15 @@ export class UnsyncedWatchers {
   }
 
   /**
-   * Reads only this watcher's keys, so that the previous values of other watchers do not count
-   * towards its limit. Returns the number of events read.
+   * Loads the previous values of one key range again, so that those of other ranges do not count
+   * towards its limit.
    */
-  async #sendAlone(step: Step, watcher: Watcher): Promise<number> {
-    const { history, publishedRevision } = this.#options
-    const firstRevision = watcher.nextRevision
-    const range = rangeOf(watcher)
-    const name = `${firstRevision} ${rangeName(range.start, range.end ?? afterAllKeys)}`
-    let chunk = this.#loneChunk?.name === name ? this.#loneChunk.chunk : undefined
-    const isCached = chunk !== undefined
-    if (chunk === undefined) {
-      this.#loneChunk = undefined
-      // The next step cancels it.
-      if (firstRevision < history.compactedRevision) return 0
-      const keys = new KeySet([range])
-      const limits = { maxRows: this.#rowsPerRead, maxBytes: largeReadBytes }
-      const selected = { keys, previousOf: keys }
-      const read = await history.read(firstRevision, publishedRevision(), {
-        ...selected,
-        ...limits,
-      })
-      const revisions = {
-        firstRevision,
-        lastRevision: read.nextRevision - 1,
-        revisions: read.batches,
-      }
-      chunk = await EventChunk.of({ ...selected, ...revisions }, this.#options)
-      this.#loneChunk = { name, chunk }
-    }
-    const batch = await chunk.batchFor(watcher)
-    if (watcher.state === 'unsynced') this.#sendTo(step, watcher, batch, chunk.lastRevision)
-    return isCached ? 0 : Math.max(chunk.keys.length, minRows)
+  async #reload(original: EventBatch): Promise<EventBatch> {
+    if (this.#reloaded?.original === original) return this.#reloaded.batch
+    this.#reloaded = undefined
+    const batch = original.with(await this.#options.history.reloadPrevious(original.revisions))
+    this.#reloaded = { original, batch }
+    return batch
   }
 
   #sendTo(step: Step, watcher: Watcher, batch: EventBatch | undefined, lastRevision: number): void {

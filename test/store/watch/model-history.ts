@@ -52,6 +52,11 @@ export class ModelHistory implements KeyHistory {
     return batch
   }
 
+  /** The model withholds none. */
+  async reloadPrevious(revisions: readonly RevisionEvents[]): Promise<RevisionEvents[]> {
+    return [...revisions]
+  }
+
   lastChange(key: Uint8Array, upTo: number): number {
     const last = this.batches.findLast(
       ({ revision, events }) => revision <= upTo && events.some(({ kv }) => kv.key.equals(key)),

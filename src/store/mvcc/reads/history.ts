@@ -9,7 +9,7 @@ import type { CommittedReader } from './committed-reader.js'
 import { isLeased } from './differences.js'
 import { type Change, readKeyChanges } from './key-changes.js'
 import { bytesPerTurn, readKey } from './key-reader.js'
-import { PreviousValues } from './previous-values.js'
+import { PreviousValues, withheldValue } from './previous-values.js'
 
 /** Events to read before yielding. Takes about 1 ms, including previous values. */
 const eventsPerTurn = 256
@@ -55,6 +55,12 @@ export interface KeyHistory {
    */
   read(fromRevision: number, toRevision: number, options: HistoryReadOptions): Promise<HistoryChunk>
   /**
+   * Returns the same events with the previous values that were withheld, as far as they fit the
+   * limit without those of other events.
+   * @throws MetastoreError `disk-failed` or `data-corrupt`
+   */
+  reloadPrevious(revisions: readonly RevisionEvents[]): Promise<RevisionEvents[]>
+  /**
    * The revision of the key's last put or deletion up to `revision`. May be 0 if that is at or
    * before the compacted revision.
    */
@@ -97,6 +103,31 @@ export async function readHistory(
     batches.push({ revision, events })
   }
   return { batches, nextRevision: collector.stoppedAt ?? toRevision + 1 }
+}
+
+/** See {@link KeyHistory.reloadPrevious}. */
+export async function reloadPrevious(
+  reader: CommittedReader,
+  compactedRevision: number,
+  revisions: readonly RevisionEvents[],
+  maxPreviousBytes: number | undefined,
+): Promise<RevisionEvents[]> {
+  const reloaded: RevisionEvents[] = []
+  let count = 0
+  for (const { revision, events: given } of revisions) {
+    const values = new PreviousValues(maxPreviousBytes)
+    const events: Event[] = []
+    for (const { type, kv, prevKv } of given) {
+      const read = () => {
+        if (prevKv !== withheldValue) return prevKv
+        return revision > compactedRevision ? readKey(reader, kv.key, revision - 1) : undefined
+      }
+      events.push(new Event(type, kv, prevKv && values.load(read)))
+      if (++count % eventsPerTurn === 0) await reader.pause?.()
+    }
+    reloaded.push({ revision, events })
+  }
+  return reloaded
 }
 
 export interface HistoryScan {
