@@ -7,6 +7,7 @@ import { pause } from '../../base/time/clock.js'
 import { PublishMember, type SetQuota } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type Release, recordedMember } from '../mvcc/index.js'
+import { chargesVersion } from '../mvcc/release.js'
 import { type BootstrapRecord, bootstrapCommand, recordedBootstrap } from './bootstrap-record.js'
 import type { MemberAttributes } from './members.js'
 
@@ -24,40 +25,42 @@ export interface SelfPublisherParts
   readonly leaseCapacity: number
 }
 
+type Directory = Omit<BootstrapRecord, 'memberId'>
+
 /** Describes the member's data directory. It is called once the member has reached a leader. */
-export type DescribeDirectory = () => Omit<BootstrapRecord, 'memberId'>
+export type DescribeDirectory = () => Directory
 
 /** Publishes this member's name, URLs, versions, data directory, room for leases and storage quota to the cluster. */
 export class SelfPublisher {
   readonly #parts: SelfPublisherParts
   readonly #stop = new CancelSource()
+  readonly #published = Promise.withResolvers<PublishMember>()
 
   constructor(parts: SelfPublisherParts) {
     this.#parts = parts
+    const { state, versions, leaseCapacity } = parts
+    if (!Number.isFinite(leaseCapacity)) return
+    let isMixed = versions.hasOlderMember(chargesVersion)
+    state.onMembers(() => {
+      const wasMixed = isMixed
+      isMixed = versions.hasOlderMember(chargesVersion)
+      if (wasMixed && !isMixed) void this.#publishAgain()
+    })
   }
 
   /** Retries until it succeeds or {@link close} is called. Call only once. */
-  async publish(self: MemberAttributes, describe: DescribeDirectory | undefined): Promise<void> {
-    const { node, proposer, clock } = this.#parts
-    const signal = this.#stop
-    while (!signal.aborted) {
-      try {
-        await node.readIndex({ signal })
-        const records = this.#missingRecords(self, describe?.())
-        await Promise.all(
-          records.map((publishMember) =>
-            proposer.propose({ publishMember }, { signal, caller: program }),
-          ),
-        )
-        await this.#raiseClusterVersion()
-        await this.#setQuota(self.id)
-        proposer.readClocks()
-        return
-      } catch (error) {
-        this.#report(error)
-      }
-      await pause(clock, retryDelayMs, signal)
-    }
+  publish(self: MemberAttributes, describe: DescribeDirectory | undefined): Promise<void> {
+    const { node, proposer } = this.#parts
+    return this.#retry(async () => {
+      await node.readIndex({ signal: this.#stop })
+      const directory = describe?.()
+      const record = this.#recordOf(self, directory)
+      await Promise.all(this.#missingRecords(record, directory).map((each) => this.#propose(each)))
+      await this.#raiseClusterVersion()
+      await this.#setQuota(self.id)
+      proposer.readClocks()
+      this.#published.resolve(record)
+    })
   }
 
   /** Idempotent. */
@@ -65,22 +68,50 @@ export class SelfPublisher {
     this.#stop.abort(new MetastoreError('server-stopped'))
   }
 
-  #missingRecords(
+  /** Members that were upgraded after this one have stored its record without the room for leases. */
+  async #publishAgain(): Promise<void> {
+    const record = await this.#published.promise
+    await this.#retry(() => this.#propose(record))
+  }
+
+  async #retry(attempt: () => Promise<void>): Promise<void> {
+    const signal = this.#stop
+    while (!signal.aborted) {
+      try {
+        return await attempt()
+      } catch (error) {
+        this.#report(error)
+      }
+      await pause(this.#parts.clock, retryDelayMs, signal)
+    }
+  }
+
+  async #propose(publishMember: PublishMember): Promise<void> {
+    await this.#parts.proposer.propose({ publishMember }, { signal: this.#stop, caller: program })
+  }
+
+  #recordOf(
     { id: memberId, name, peerUrls, clientUrls }: MemberAttributes,
-    directory: ReturnType<DescribeDirectory> | undefined,
-  ): PublishMember[] {
+    directory: Directory | undefined,
+  ): PublishMember {
     const { engine, release, leaseCapacity } = this.#parts
     const { version, apiVersion } = release
     const known = recordedMember(engine, memberId)
     const attributes = { memberId, name, clientUrls: [...clientUrls], version, apiVersion }
     // Recorded peer URLs take precedence over the configured ones.
-    const self = PublishMember.create({
+    return PublishMember.create({
       peerUrls: [...peerUrls],
       ...known,
       ...attributes,
       directoryId: directory?.directoryId,
       leaseCapacity: Number.isFinite(leaseCapacity) ? leaseCapacity : undefined,
     })
+  }
+
+  #missingRecords(self: PublishMember, directory: Directory | undefined): PublishMember[] {
+    const { engine } = this.#parts
+    const { memberId } = self
+    const known = recordedMember(engine, memberId)
     const isKnown = known && PublishMember.encode(self).equals(PublishMember.encode(known))
     const needsBootstrap = directory !== undefined && recordedBootstrap(engine) === undefined
     return [

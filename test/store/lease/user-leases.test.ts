@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { anonymous, asProgram } from '../../../src/base/caller.js'
+import { pause } from '../../../src/base/time/clock.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeyValueState, thisRelease } from '../../../src/store/mvcc/index.js'
 import { Proposer } from '../../../src/store/proposer.js'
@@ -104,6 +105,33 @@ test('a revoked or expired lease makes room, also on a member that has yet to ap
 test("without a quota, the smallest member's memory is the room on every member", async () => {
   await using setup = await start((id) => heapFor(id === 2n ? 4 : 1000))
   expect(await setup.take('ann', 9)).toEqual({ ok: 4, 'too-many-leases': 5 })
+})
+
+test('members that are upgraded later learn the memory of the earlier ones', async () => {
+  const release = { ...thisRelease, version: '0.11.0' }
+  const { propose } = Proposer.prototype
+  using _ = vi.spyOn(Proposer.prototype, 'propose').mockImplementation(function (
+    this: Proposer,
+    command,
+    options,
+  ) {
+    // 0.11.0 stores the record without this field.
+    const dropped = release.version === '0.11.0' &&
+      command.publishMember && {
+        publishMember: { ...command.publishMember, leaseCapacity: undefined },
+      }
+    return propose.call(this, { ...command, ...dropped }, options)
+  })
+  await using setup = await start((id) => ({
+    ...heapFor(id === 2n ? 4 : 1000),
+    ...(id === 3n && { release }),
+  }))
+  const { cluster } = setup
+  const last = cluster.store(3n)
+  release.version = thisRelease.version
+  await cluster.wait(last.publish({ id: 3n, name: 'm3', peerUrls: [], clientUrls: [] }))
+  await cluster.wait(pause(cluster.clock, 1000, undefined))
+  expect(await setup.take('ann', 9, [last])).toEqual({ ok: 4, 'too-many-leases': 5 })
 })
 
 test.each([
