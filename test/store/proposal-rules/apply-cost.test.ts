@@ -207,6 +207,24 @@ test('a canceled write leaves the queue, but keeps its turn once it is in the lo
   expect(leader.getRaftStatus().commit).toBe(commit + 6 + 1)
 })
 
+test('a canceled write that its leader has lost is not sent to the next one', async () => {
+  await using started = await start()
+  const { cluster } = started
+  const [leader, follower] = [await cluster.leader(), await cluster.follower()]
+  const { header } = await cluster.wait(follower.txn(fill))
+  await cluster.settled()
+  cluster.network.isolate(idOf(leader))
+  const signal = new CancelSource()
+  const few = { compare: [compare], failure: [putOp('a', '')] }
+  const sent = [rejection(follower.txn(few, { signal })), follower.txn(few)]
+  await cluster.wait(pause(cluster.clock, 10, undefined))
+  signal.abort(undefined)
+  expect(await cluster.wait(Promise.all(sent))).toMatchObject([
+    'request-canceled',
+    { header: { revision: (header?.revision ?? 0) + 1 } },
+  ])
+})
+
 test('writes take a turn only for the stored values that they scan, copy or return', async () => {
   await using started = await start()
   const { cluster } = started

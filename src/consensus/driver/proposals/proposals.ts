@@ -413,6 +413,7 @@ export class PendingProposal
   readonly #callerDeadlineMs: number | undefined
   readonly #onlyInTerm: number | undefined
   readonly #outlastsCancel: boolean
+  #isCanceled = false
 
   constructor(
     owner: ProposalOwner,
@@ -481,7 +482,7 @@ export class PendingProposal
     return this.#submitDeadlineMs + this.#timeoutMs * (1 - submitShare)
   }
 
-  /** Requeues a proposal that the leader rejected or lost. */
+  /** Requeues a proposal that the leader rejected or lost, unless its caller has gone. */
   resetToWaiting(): void {
     // The next attempt gets a new ID. An unsent message may still reference the old envelope, so
     // its ID must not be overwritten.
@@ -491,6 +492,7 @@ export class PendingProposal
     this.forwardedTerm = undefined
     this.leaderFailed = false
     if (!this.#isDelayed) this.deadlineMs = this.#submitDeadlineMs
+    if (this.#isCanceled) this.handleEvent()
   }
 
   override respond(value: unknown): void {
@@ -499,6 +501,7 @@ export class PendingProposal
   }
 
   override handleEvent(): void {
+    this.#isCanceled = true
     if (!this.#outlastsCancel || !this.isSubmitted) super.handleEvent()
   }
 
