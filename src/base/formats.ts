@@ -69,6 +69,11 @@ const storedFormats = {
   backupLeaseUser: { name: 'backup lease user', introducedIn: { 1: '0.12.0' } },
   /** The optional field `lease_capacity` in a member row. Earlier releases drop it. Without it, the member's memory limits no user's leases on other members. */
   leaseCapacity: { name: 'lease capacity', introducedIn: { 1: '0.12.0' } },
+  /**
+   * The optional fields `limits_cost`, `quota_margin`, `lease_limit` and `lease_user` in a command's header, and a quota's
+   * `keep_bytes` and `keep_writes_per_second`. Such an entry requires 0.12.0. Without them, it applies as in 0.11.0.
+   */
+  chargedEntry: { name: 'charged entry', introducedIn: { 1: '0.12.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   /** The optional fields `changed_nothing` and `original_checksum` in an archived command. Without them, it is the whole entry. */

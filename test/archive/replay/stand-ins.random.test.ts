@@ -12,6 +12,7 @@ import {
   CommandHeader,
   Compare,
   PermissionType,
+  QuotaMargin,
   RequestOp,
   SetQuota,
   TxnRequest,
@@ -100,12 +101,16 @@ function commandsOf(seed: number) {
       Command.create({ put: put().requestPut }),
       operation.deleteRange(...range()),
       rollback(range(), past),
-      pick(operation.grant(1n), operation.grant(1n), operation.revoke(1n)),
+      pick(operation.grant(1n), operation.grant(pick(1n, 2n)), operation.revoke(1n)),
     )
     const header = {
       user: pick('root', 'root', 'root', 'ann'),
       requiredVersion: below(30) === 0 ? '0.12.0' : '',
       mayUseReservedPrefix: below(4) > 0,
+      quotaMargin: pick(undefined, undefined, QuotaMargin.ROLLOUT, QuotaMargin.UNDO),
+      limitsCost: write.txn && below(2) === 0,
+      leaseLimit: write.leaseGrant && below(2),
+      leaseUser: write.leaseRevoke && pick(undefined, 'ann'),
     }
     const command = withHeader(write, header)
     const checked = below(5) === 0 ? command : await approved(state, command).catch(() => command)
