@@ -39,6 +39,7 @@ const rejections = new Set([
   'no-leader',
   'not-leader',
   'too-many-requests',
+  'too-many-leases',
   'request-too-large',
   'permission-denied',
   'not-capable',

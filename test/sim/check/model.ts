@@ -27,6 +27,8 @@ export interface ModelState {
   readonly values: ReadonlyMap<string, ModelValue>
   /** The granted TTLs, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>
+  /** Includes leases that are gone. */
+  readonly leaseUsers?: ReadonlyMap<bigint, string | undefined>
   readonly rules: Rules
   /** The state at the previous revision. */
   readonly earlier?: ModelState | undefined
@@ -70,8 +72,18 @@ export function execute(state: ModelState, command: Command): ModelResult {
   if (command.leaseGrant !== undefined) {
     const { id, ttl } = command.leaseGrant
     if (state.leases.has(id)) return refused(state, 'lease-exists')
+    const { user, leaseLimit } = command.header ?? {}
+    if (leaseLimit && isAtLimit(state, user, leaseLimit)) return refused(state, 'too-many-leases')
     const leases = new Map(state.leases).set(id, ttl)
-    return { state: { ...state, leases }, answer: `granted ${id} for ${ttl}`, events: [] }
+    const leaseUsers = new Map(state.leaseUsers).set(
+      id,
+      leaseLimit === undefined ? undefined : user,
+    )
+    return {
+      state: { ...state, leases, leaseUsers },
+      answer: `granted ${id} for ${ttl}`,
+      events: [],
+    }
   }
   if (command.leaseRevoke !== undefined) return work.revoke(command.leaseRevoke.id)
   if (command.compaction !== undefined) {
@@ -86,6 +98,15 @@ export function execute(state: ModelState, command: Command): ModelResult {
     return { state: { ...state, rules }, answer: 'rules changed', events: [] }
   }
   return { state, answer: 'nothing visible', events: [] }
+}
+
+function isAtLimit(
+  { rules, leases, leaseUsers }: ModelState,
+  user: string,
+  limit: number,
+): boolean {
+  if (!rules.enabled || rules.users.get(user)?.includes('root')) return false
+  return [...leases.keys()].filter((id) => leaseUsers?.get(id) === user).length >= limit
 }
 
 function keysOf({ values }: ModelState, id: bigint): string[] {
@@ -135,13 +156,15 @@ class Work {
     return lease === 0n || this.leases.has(lease)
   }
 
-  put(request: Pick<PutRequest, 'key' | 'value' | 'lease'>): ModelValue | undefined {
+  put(
+    request: Pick<PutRequest, 'key' | 'value' | 'lease'> & Partial<PutRequest>,
+  ): ModelValue | undefined {
     const key = request.key.toString('latin1')
     const old = this.values.get(key)
     const modRevision = this.before.revision + 1
     const fresh: ModelValue = {
       key,
-      value: request.value.toString('latin1'),
+      value: request.ignoreValue ? old.value : request.value.toString('latin1'),
       createRevision: old?.createRevision ?? modRevision,
       modRevision,
       version: (old?.version ?? 0) + 1,
@@ -198,8 +221,10 @@ class Work {
     const succeeded = this.compare(compare)
     const operations = succeeded ? success : failure
     for (const { requestPut } of operations) {
-      if (requestPut !== undefined && !this.mayPut(requestPut)) {
-        return refused(this.before, 'lease-not-found')
+      if (requestPut === undefined) continue
+      if (!this.mayPut(requestPut)) return refused(this.before, 'lease-not-found')
+      if (requestPut.ignoreValue && !this.values.has(requestPut.key.toString('latin1'))) {
+        return refused(this.before, 'key-not-found')
       }
     }
     const answers = operations.map((operation) => this.operate(operation))

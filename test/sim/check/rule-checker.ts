@@ -60,9 +60,13 @@ export class RuleChecker {
     if (free.events.length > 0) this.#checkQuotas(what, command, { before, free }, isOverQuota)
     else
       assert(
-        !isOverQuota || free.answer === 'lease-not-found',
+        !isOverQuota || free.answer === 'lease-not-found' || free.answer === 'key-not-found',
         `${what} adds nothing, but is over quota`,
       )
+    assert(
+      (rejection === 'too-many-leases') === (free.answer === 'too-many-leases'),
+      `${what} was decided as "${rejection ?? 'accepted'}", expected "${free.answer}"`,
+    )
     if (rejection === 'schema-conflict') this.counts.conflicts++
     const isRejected = isOverQuota || rejection === 'schema-conflict'
     const result = isRejected ? { state: before, answer: rejection, events: [] } : free
@@ -119,7 +123,8 @@ export class RuleChecker {
     const prefix = request.prefix.toString('latin1')
     if (removeSchema) this.#schemas.delete(prefix)
     if (removeQuota) this.#byteLimits.delete(prefix)
-    if (setQuota) this.#byteLimits.set(prefix, setQuota.bytes)
+    const keptBytes = request.keepBytes ? (this.#byteLimits.get(prefix) ?? 0) : undefined
+    if (setQuota) this.#byteLimits.set(prefix, keptBytes ?? setQuota.bytes)
     if (setSchema === undefined) return
     const schema = schemas.find(({ json }) => json === setSchema.files[0]?.json)
     assert(schema !== undefined, `nobody requested the new schema of ${prefix}`)

@@ -26,6 +26,7 @@ import { ClientWorld } from './client-world.js'
 import { DiskLoss } from './disk-loss.js'
 import { DiskStalls } from './disk-stalls.js'
 import { Historian } from './historian.js'
+import { limitLeases } from './lease-limit.js'
 import { initialIdOf, SimulatedMember } from './member.js'
 import { Nemesis } from './nemesis.js'
 import { Operator } from './operator.js'
@@ -164,7 +165,11 @@ export class ClusterRun {
   /** Throws on any violation. */
   async run(): Promise<void> {
     const unwatch = [this.raft.watchAll((error) => this.break(error)), this.watchNodes()]
-    if (this.verdicts) unwatch.push(this.verdicts.watchAll((check) => this.guard(check)))
+    if (this.verdicts)
+      unwatch.push(
+        this.verdicts.watchAll((check) => this.guard(check)),
+        limitLeases(),
+      )
     try {
       await this.suffer()
       const agreed = await this.heal()

@@ -97,7 +97,8 @@ export class RuleSetter {
     const bytes = Math.max(1, used - 500 + random.below(6000))
     // A rate limit denies users before the log, where the permission checker looks for the denial.
     const writesPerSecond = prefix !== 'k' && random.below(3) === 0 ? 2 + random.below(20) : 0
-    return [prefix, { setQuota: { bytes, writesPerSecond } }]
+    const keepBytes = writesPerSecond > 0 && bytes % 2 === 0
+    return [prefix, { setQuota: { bytes, writesPerSecond }, keepBytes }]
   }
 
   #drawSchema(prefix: string): Change {

@@ -81,6 +81,12 @@ export class RuleWriter {
       keys.map((each) => RequestOp.create({ requestPut: this.#drawPut(each, tag) }))
     const second = key.startsWith('ks/') ? 'kq/a' : 'ks/in/a'
     const txn = { compare: [isMissing], success: puts(key, other), failure: puts(key, second) }
+    // A kept value counts against quotas, and may gain or lose a lease. The first put keeps the tag.
+    if (random.below(3) === 0) {
+      for (const [, { requestPut }] of [txn.success, txn.failure]) {
+        Object.assign(requestPut, { ignoreValue: true, value: Buffer.alloc(0) })
+      }
+    }
     return this.#send(tag, `transaction on ${key}`, (store) => store.txn(txn), txnAnswer)
   }
 
