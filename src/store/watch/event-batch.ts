@@ -143,25 +143,43 @@ export class EventBatch {
   ): readonly PreparedResponse[] {
     const { fragmentBytes, responseBytes, header } = this.#options
     const wanted: RevisionEvents[] = []
+    const incomplete: PreparedResponse[] = []
     for (let index = from; index < this.#revisions.length; index++) {
       const { revision, events } = this.#revisions[index] as RevisionEvents
       const filtered = filterEvents(events, filter)
-      if (filtered.length > 0) wanted.push({ revision, events: filtered })
+      if (wantsPrevKv(filter) && filtered.some(lacksPrevious)) {
+        // Never sent, so it is not encoded either.
+        incomplete.push({
+          firstRevision: revision,
+          sizeBytes: 0,
+          fragments: [],
+          isIncomplete: true,
+        })
+        // The watchers that share separate responses may start after this revision.
+        if (mergesRevisions) break
+      } else if (filtered.length > 0) wanted.push({ revision, events: filtered })
     }
     const responses = splitBetweenRevisions(wanted, mergesRevisions ? responseBytes : 0)
-    return responses.map(({ firstRevision, lastRevision, events }, index) => {
+    const prepared = responses.map(({ firstRevision, lastRevision, events }, index) => {
       // Some clients resume after the header revision, so it must not exceed the last one they
       // received.
-      const endsBatch = mergesRevisions && index === responses.length - 1
+      const endsBatch = mergesRevisions && incomplete.length === 0 && index === responses.length - 1
       const ownHeader = header(endsBatch ? this.#lastRevision : lastRevision)
       const parts = fragment ? splitIntoFragments(events, fragmentBytes) : [events]
       const fragments = parts.map(
         (part, number) => new SharedEvents(ownHeader, part, number < parts.length - 1),
       )
-      const isIncomplete = events.some(({ prevKv }) => prevKv === withheldValue)
-      return { firstRevision, sizeBytes: responseBytesOf(events), fragments, isIncomplete }
+      return { firstRevision, sizeBytes: responseBytesOf(events), fragments, isIncomplete: false }
     })
+    if (incomplete.length === 0) return prepared
+    return [...prepared, ...incomplete].sort(
+      (left, right) => left.firstRevision - right.firstRevision,
+    )
   }
+}
+
+export function lacksPrevious({ prevKv }: Event): boolean {
+  return prevKv === withheldValue
 }
 
 function previousTooLarge(revision: number): string {

@@ -4,7 +4,12 @@ import type { Event } from '../../wire/index.js'
 import type { KeyRange, KeySet } from '../mvcc/key-set.js'
 import type { RevisionEvents } from '../mvcc/reads/history.js'
 import type { Cohort } from './cohort.js'
-import { EventBatch, type EventBatchOptions, type TurnBudget } from './event-batch.js'
+import {
+  EventBatch,
+  type EventBatchOptions,
+  lacksPrevious,
+  type TurnBudget,
+} from './event-batch.js'
 import { afterAllKeys, rangeName } from './interval-index.js'
 import { rangeOf, type Watcher, wantsPrevKv } from './watcher.js'
 
@@ -97,6 +102,9 @@ export class EventChunk {
     let batch: EventBatch | undefined
     let current = { revision: 0, events: [] as Event[] }
     let count = 0
+    const encodesAhead =
+      indexes.length > eventsPerTurn &&
+      !indexes.some((index) => lacksPrevious(this.#events[index] as Event))
     for (const index of Uint32Array.from(indexes).sort()) {
       const revision = this.#eventRevisions[index] as number
       if (revision !== current.revision) {
@@ -106,7 +114,7 @@ export class EventChunk {
       }
       const event = this.#events[index] as Event
       current.events.push(event)
-      if (indexes.length <= eventsPerTurn) continue
+      if (!encodesAhead) continue
       void event.encoded
       if (++count % eventsPerTurn === 0) await this.#options.budget.nextTurn()
     }

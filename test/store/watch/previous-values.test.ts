@@ -29,10 +29,9 @@ test.each(['live', 'from history'])(
     const received = () => sink.responses.flatMap(({ events }) => events)
     const reason = sink.responses.at(-1)?.cancelReason ?? ''
     const startRevision = Number(/from revision (\d+) without prev_kv/.exec(reason)?.[1])
-    // From history, these revisions share a response.
-    expect(received().map(({ prevKv }) => prevKv?.value.length)).toEqual(
-      when === 'live' ? [1_400_000, 500_000, 500_000] : [],
-    )
+    expect(received().map(({ prevKv }) => prevKv?.value.length)).toEqual([
+      1_400_000, 500_000, 500_000,
+    ])
     watch({ watchId: 2, startRevision })
     await cluster.clock.until(() => received().length >= 6)
     expect(received().map(({ kv }) => kv.key.toString())).toEqual(Object.keys(sizes))
