@@ -186,7 +186,9 @@ class WorkerChecker implements SchemaChecker {
 
   #outOfMemory(request: WorkerRequest): MetastoreError {
     const { heapMebibytes, remedy } = this.#main.memory
-    const remedies = 'store less under the prefix, or use smaller schemas for smaller prefixes'
+    // A deletion is checked too, so it fails like any other write.
+    const remedies =
+      'write smaller values, or remove the schema (metastore schema remove) until the prefix holds less'
     return checkFailure(
       request,
       `the check needs more than ${heapMebibytes} MiB of memory; ${remedy ? `${remedy}, ` : ''}${remedies}`,

@@ -185,7 +185,8 @@ async function removeWithLeases(
   if (command.flags['dry-run']) {
     const revocation = `revoke ${counted(count, 'lease')}`
     const also = count > 0 ? ` and ${revocation}` : ''
-    const action = deletes ? `remove ${user}${also}` : `${revocation} of ${user}`
+    const removal = deletes ? `remove ${user}${also}` : `${revocation} of ${user}`
+    const action = count > 0 ? `${removal}, which deletes the keys attached to them` : removal
     return printPreview({ action, fields: { name, leases: count } }, command, process)
   }
   // The user goes first, so that it can take no more. An administrator cannot continue without itself.

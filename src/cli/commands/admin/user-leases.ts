@@ -28,7 +28,11 @@ export async function revokeLeases(store: RemoteStore, user: string): Promise<nu
     return revoked
   } catch (cause) {
     if (!(cause instanceof MetastoreError)) throw cause
-    const message = `stopped after revoking ${counted(revoked, 'lease')} of user ${quote(user)}: ${messageOf(cause)}; run this command again for the rest`
+    const remedy =
+      cause.code === 'permission-denied'
+        ? 'this needs the root role'
+        : 'run this command again for the rest'
+    const message = `stopped after revoking ${counted(revoked, 'lease')} of user ${quote(user)}: ${messageOf(cause)}; ${remedy}`
     throw new MetastoreError(cause.code, message, { cause })
   }
 }

@@ -80,7 +80,7 @@ function* requireRoom(
   // The writer may lack read access, so the message has no sizes.
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is ${excess}: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix`,
+    `the quota of ${quotePrefix(prefix)} is ${excess}: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix, so undo or roll back first`,
   )
 }
 

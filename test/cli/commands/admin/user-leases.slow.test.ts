@@ -37,6 +37,7 @@ test('top shows a user at its limit, and the remedy in its error works', async (
     /LEASES +LIMIT +USED +TAKEN BY\n +10 +10 +100% +user ann\n/,
   )
   const remedy = /\(metastore (.*)\)/.exec(failure.message)[1]
+  expect((await run(remedy, 'ann')).err).toContain('this needs the root role')
   expect((await run(remedy)).out).toBe('Revoked 10 leases of user "ann"\n')
   expect(await client.statusOf(LockService.lock, lock)).toBe('OK')
   expect(JSON.parse((await run('top --json')).out).leaseUsers[0]).toEqual({
@@ -50,7 +51,9 @@ test('top shows a user at its limit, and the remedy in its error works', async (
 test('removing a user revokes its leases, but removing a grant does not', async () => {
   const { run } = await start('ann', '--write a/ --read b/')
   await run('user remove ann --read b/')
-  expect((await run('user remove ann --dry-run')).out).toContain('and revoke 10 leases')
+  expect((await run('user remove ann --dry-run')).out).toContain(
+    'and revoke 10 leases, which deletes the keys',
+  )
   expect((await run('get a/key')).out).toBe('1')
   expect((await run('user remove ann')).out).toBe('Removed user "ann" and revoked 10 leases\n')
   expect((await run('get a/key')).out).toBe('')
