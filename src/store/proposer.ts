@@ -165,7 +165,14 @@ export class Proposer {
    */
   async requireVersion(requiredVersion: string, options: ProposeOptions): Promise<void> {
     if (this.#parts.versions.isRequired(requiredVersion)) return
-    const header = CommandHeader.create({ ...internalHeader, requiredVersion })
+    await this.proposeNothing(options, CommandHeader.create({ ...internalHeader, requiredVersion }))
+  }
+
+  /** Adds an entry to the log that has no effect beyond its header's. */
+  async proposeNothing(
+    options: ProposeOptions,
+    header: CommandHeader = internalHeader,
+  ): Promise<void> {
     const leaseCheckpoint = LeaseCheckpointRequest.create()
     await this.propose({ header, leaseCheckpoint }, { ...options, caller: program })
   }

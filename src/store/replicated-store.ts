@@ -334,6 +334,9 @@ export class ReplicatedStore implements Store {
   readonly requireVersion = (version: string, options: CallOptions): Promise<void> =>
     this.#parts.proposer.requireVersion(version, options)
 
+  readonly proposeNothing = (options: CallOptions): Promise<void> =>
+    this.#parts.proposer.proposeNothing(options)
+
   clusterVersion(): string | undefined {
     return this.#parts.versions.cluster
   }
@@ -526,9 +529,7 @@ export class ReplicatedStore implements Store {
     return { pending, failed: failed + this.gate.failedCount }
   }
 
-  /**
-   * Stops participating in the cluster immediately, as in a crash. Call {@link close} afterwards.
-   */
+  /** Stops participating immediately, as in a crash. Call {@link close} afterwards. */
   halt(): void {
     this.#parts.node.halt()
   }

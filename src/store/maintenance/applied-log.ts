@@ -90,6 +90,8 @@ export class AppliedLog {
   onMembership: (() => void) | undefined
   /** The size of all appended entries, as if they had no stand-ins. */
   appendedBytes = 0
+  /** Whether a segment that ends now would end with a stand-in. */
+  endsWithStandIn = false
   readonly standIns = new StandIns()
   readonly #options: AppliedLogOptions
   #evicted = new EvictedStandIns()
@@ -140,6 +142,7 @@ export class AppliedLog {
   ): void {
     this.appendedBytes += headerBytes + original.length
     const { data = original, asLast } = standIn ?? {}
+    this.endsWithStandIn = (asLast ?? data) !== original
     if (asLast !== undefined && this.#extendTail(term, data, asLast)) return
     const chunk = this.#chunkFor(data)
     this.#term = term

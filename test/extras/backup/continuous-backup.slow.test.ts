@@ -2,15 +2,18 @@ import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
 import {
   compressInline,
+  findTip,
   latestTimelines,
   readCatalogue,
 } from '../../../src/archive/format/index.js'
 import { DirectoryTarget } from '../../../src/archive/target/directory-target.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
+import { Command } from '../../../src/wire/index.js'
 import { restore } from '../../sim/archive/restore.js'
 import { SimulatedCluster } from '../../sim/simulated-cluster.js'
 import { failed } from '../../sim/simulated-disk.js'
 import { bucketUrl, readerOf, reliableBucket } from '../../sim/world/bucket.js'
+import { putOp } from '../../support/requests.js'
 import { seededRandom } from '../../support/seeded-random.js'
 
 interface Options {
@@ -428,3 +431,21 @@ test('rejected writes take no space, in an outage, after a takeover or after a c
   const segments = [...objects].filter(([name]) => name.endsWith('.seg'))
   expect(Buffer.concat(segments.map(([, bytes]) => bytes)).length).toBeLessThan(5000)
 })
+
+test.each([
+  ['no change', { failure: [putOp('k', 'v'.repeat(3000))] }],
+  ['a small change', { success: [putOp('k', '')], failure: [putOp('k', 'v'.repeat(3000))] }],
+])(
+  'a shutdown after a large write with %s leaves a last entry that 0.11.0 recognizes',
+  async (_, txn) => {
+    const { cluster, objects, put, archived } = await archivedCluster({ names: ['a'] })
+    await put('a')
+    await archived('a')
+    await cluster.complete(cluster.store('a').txn(txn))
+    await cluster.stop('a')
+    const [{ id }] = (await readCatalogue(readerOf(objects))).timelines
+    const { entry } = await findTip(readerOf(objects), id)
+    const { header } = Command.decode(Buffer.from(entry.data))
+    expect([header.changedNothing, header.originalChecksum]).toEqual([undefined, undefined])
+  },
+)
