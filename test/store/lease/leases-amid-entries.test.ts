@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { KeyValueState } from '../../../src/store/mvcc/key-value-state.js'
 import { PutRequest, RequestOp } from '../../../src/wire/index.js'
 import { bytes, rejection } from '../../support/requests.js'
 import { idOf, StoreCluster } from '../store-cluster.js'
@@ -34,6 +35,21 @@ test('the key list of a lease never reflects a partial deletion', async () => {
   )
   expect([0, keyCount]).toContain(keys.length)
   expect([0, keyCount]).toContain(leases[0]?.count)
+})
+
+test('only 8 key lists are in memory at a time', async () => {
+  await using cluster = await StoreCluster.start()
+  const store = await fill(cluster)
+  using listed = vi.spyOn(KeyValueState.prototype, 'attachedKeys')
+  const held: number[] = []
+  const list = async () => {
+    const { keys } = await store.leaseTimeToLive({ id: 1n, keys: true })
+    held.push(listed.mock.calls.length - held.length)
+    return keys.length
+  }
+  const counts = await cluster.wait(Promise.all(Array.from({ length: 20 }, list)))
+  expect(counts).toEqual(Array(20).fill(keyCount))
+  expect(Math.max(...held)).toBe(8)
 })
 
 /** Starts a deletion that the leader applies only after `finish`, while the followers are fast. */

@@ -1,7 +1,9 @@
 import { expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { connectionOf } from '../../../src/base/budgets/fair-queue.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { BcryptPasswords } from '../../../src/store/index.js'
+import { Proposer } from '../../../src/store/proposer.js'
 import { topicKey } from '../../../src/topics/controller/metadata/metadata-schema.js'
 import { BrokerCalls } from '../../../src/topics/controller/routing/broker-calls.js'
 import * as wire from '../../../src/wire/index.js'
@@ -170,7 +172,14 @@ test("one topic's producers leave room for another's", async () => {
   const next = { producerId: 2n, sequence: 1 }
   expect(await cluster.append('active', 1n, next)).toBe(154)
 
-  await cluster.clock.advance(30_000)
+  {
+    using gate = vi.spyOn(Proposer.prototype, 'requireVersion')
+    gate.mockRejectedValue(new MetastoreError('not-capable'))
+    await cluster.clock.advance(30_000)
+    const withOlderMember = cluster.append('mixed', 1n, { producerId: 500n })
+    expect(await codeOf(withOlderMember)).toBe('too-many-requests')
+  }
+  await cluster.clock.advance(11_000)
   expect(await cluster.append('new', 1n, { producerId: 500n })).toBe(155)
   expect(await cluster.append('active', 1n, next)).toBe(154)
   const forgotten = cluster.append('idle', 1n, { producerId: 3n, sequence: 1 })
