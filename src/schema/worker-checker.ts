@@ -188,7 +188,7 @@ class WorkerChecker implements SchemaChecker {
     const { heapMebibytes, remedy } = this.#main.memory
     // A deletion is checked too, so it fails like any other write.
     const remedies =
-      'write smaller values, or remove the schema (metastore schema remove) until the prefix holds less'
+      'write smaller values, or remove the schema (metastore schema remove PREFIX) until the prefix holds less'
     return checkFailure(
       request,
       `the check needs more than ${heapMebibytes} MiB of memory; ${remedy ? `${remedy}, ` : ''}${remedies}`,
