@@ -113,7 +113,7 @@ const kinds: [string, () => Promise<void>, string][] = [
     needsNewer('member.json', 'member record format 2', 1),
   ],
   ['required version', () => putRow('r', Buffer.from('9.1.0')), needsNine],
-  ['rows', () => putRow('m', Buffer.of(7)), needsNewer('level', 'row format 7', 6)],
+  ['rows', () => putRow('m', Buffer.of(8)), needsNewer('level', 'row format 8', 7)],
   [
     'engine',
     () => putRow('\u0100format', Buffer.from('metastore level engine 2')),
@@ -145,8 +145,8 @@ const kinds: [string, () => Promise<void>, string][] = [
   ],
   [
     'rows in a snapshot',
-    () => putSnapshot({ m: '\x07', v: '' }),
-    needsNewer(snapshot, 'row format 7', 6),
+    () => putSnapshot({ m: '\x08', v: '' }),
+    needsNewer(snapshot, 'row format 8', 7),
   ],
   [
     'required version in a snapshot',
