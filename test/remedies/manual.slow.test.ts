@@ -45,6 +45,8 @@ test("the manual's commands rehearse, move a cluster, and take it back in time",
   await shows('metastore status --check', 'no problems')
   await run('etcdctl put key early')
   await shows('metastore export key --from backups', 'early')
+  // The writer names its timeline only after it has stored the first changes.
+  await shows('ls backups/continuous', 'current')
 
   const files = 'cksum backups/continuous/current; ls backups'
   const before = await shell.run(files, timeout)
