@@ -354,8 +354,8 @@ groups:
           severity: warning
           problem: backup-not-continuous
         annotations:
-          summary: A restored cluster saves only scheduled snapshots
-          description: If it replaces the cluster that wrote the backup, restart each member with `--backup-continuous`. Otherwise give it its own `--backup-directory`, or keep to snapshots with `--backup-continuous=false`.
+          summary: A shared backup gets only scheduled snapshots
+          description: Give this cluster its own `--backup-directory`, even if it replaces the one that wrote the backup. Or keep to snapshots with `--backup-continuous=false`.
       - alert: MetastoreBackupRecordsDiffer
         expr: max by (job, namespace) (metastore_problem{problem="backup-records-differ"} == 1)
         for: 5m

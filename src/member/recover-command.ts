@@ -44,9 +44,7 @@ function settingsOf(flags: MemberConfiguration): Settings {
     'initial-cluster-token': flags.initialClusterToken,
     'backup-directory': backups?.directory,
     'backup-key-file': backups?.keyFile,
-    'backup-continuous': backups?.continuous?.isDefault
-      ? undefined
-      : backups && backups.continuous !== undefined,
+    'backup-continuous': backups && backups.continuous === undefined ? false : undefined,
     // The TLS settings are checked against these URLs.
     'listen-peer-urls': peerTls && flags.listenPeerUrls?.map(({ text }) => text).join(),
     'peer-port-firewalled': flags.peerPortFirewalled || undefined,

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../src/embed/testing/free-ports.js'
+import { createBackupDirectory } from './backup-directory.js'
 import { hostFlags } from './hosts.js'
 import { StartedProcess } from './started-process.js'
 
@@ -46,10 +47,11 @@ export interface MemberOptions {
   readonly readyTimeoutMs?: number
 }
 
-/** Starts the built server on the loopback interface and waits until it is ready. */
+/** Starts the built server on the loopback interface and waits until it is ready. Creates its backup directory. */
 export async function startMember(options: MemberOptions): Promise<ServerProcess> {
   const endpoint = `127.0.0.1:${options.port ?? (await freePort())}`
   const url = clientUrl(endpoint, options)
+  createBackupDirectory(options.flags)
   const { descriptorLimit } = options
   const limited = ['-c', `ulimit -n ${descriptorLimit} && exec "$@"`, 'sh', process.execPath]
   const started = await StartedProcess.start({

@@ -1,6 +1,7 @@
 import { readInvocation } from '../../src/cli/parsing/command-line.js'
 import { Member } from '../../src/member/member.js'
 import { system } from '../../src/system/index.js'
+import { createBackupDirectory } from './backup-directory.js'
 import { type Bound, withBoundStore } from './bound-store.js'
 import { hostFlags } from './hosts.js'
 import { type Line, recordingLogger } from './recording-logger.js'
@@ -19,6 +20,7 @@ export async function serveMember(...flags: readonly string[]): Promise<ServedMe
   const words = ['--engine', 'memory', ...hostFlags(flags), ...flags]
   const invocation = readInvocation({ words, environment: {}, readFile: () => '' })
   if (invocation.kind !== 'serve') throw new Error('nothing to serve')
+  createBackupDirectory(flags)
   const lines: Line[] = []
   const member = await Member.start(
     flags.includes('--data-dir')

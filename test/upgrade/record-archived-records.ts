@@ -1,7 +1,7 @@
 // Usage: npm run build && npx tsx test/upgrade/record-archived-records.ts NAME
 // Records the archive of a recovered member: a partition lineage and record segments.
 // Never record over a released format: add a fixture for each new one.
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { openTarget } from '../../src/archive/target/index.js'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { freePorts } from '../../src/embed/testing/free-ports.js'
@@ -35,6 +35,7 @@ const settings = {
   'backup-include-records': true,
 }
 writeFileSync(file, JSON.stringify(settings))
+mkdirSync(archive)
 const target = await openTarget(archive)
 let count = 0
 

@@ -3,7 +3,7 @@
 // data directory, a joining member's, and the backup. The ports are fixed, hence the network
 // namespace. Never record over a released format: add a fixture for each new one.
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ProcessRef } from '../../src/base/time/process-ref.js'
 import { type RecoveryRequest, recover } from '../../src/extras/recovery/recover/recover.js'
@@ -41,6 +41,7 @@ async function prepare(name: 'seed' | 'join', request?: RecoveryRequest): Promis
   assert.equal(plan.action, name)
 }
 
+mkdirSync(join(folder.path, 'backup'))
 await write('first', 'seed', 'join', 'lost')
 rmSync(join(folder.path, 'lost'), { recursive: true })
 await prepare('seed', { from: 'local' })

@@ -2,6 +2,7 @@ import { dirname, join } from 'node:path'
 import { type FileSystem, readingFile } from '../../base/disk/file-system.js'
 import { systemCodeOf } from '../../base/disk/io-errors.js'
 import { makeSyncedDirectory } from '../../base/disk/synced-directory.js'
+import { shellWord } from '../../base/encoding/quoting.js'
 import type { ErrorCode } from '../../base/errors/error-catalogue.js'
 import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Random, randomPositiveId } from '../../base/random.js'
@@ -20,13 +21,20 @@ export interface TargetFiles extends FileSystem {
   inTurn?<T>(call: () => Promise<T>): Promise<T>
 }
 
+export function missingDirectoryError(directory: string): MetastoreError {
+  const message = `${directory} does not exist; mount it or, for a new backup, run as the member's user: mkdir -p ${shellWord(directory)}`
+  return new MetastoreError('backup-unreachable', message)
+}
+
 /** Stores each object as a file. */
 export class DirectoryTarget implements Target {
   readonly #directory: string
   readonly #files: TargetFiles
   readonly #random: Random
+  readonly #mustExist: boolean
 
-  constructor(directory: string, files: TargetFiles, random: Random) {
+  constructor(directory: string, files: TargetFiles, random: Random, { mustExist = false } = {}) {
+    this.#mustExist = mustExist
     this.#directory = directory
     this.#files = files
     this.#random = random
@@ -46,6 +54,8 @@ export class DirectoryTarget implements Target {
     const path = this.locate(name)
     const staged = `${path}.${randomPositiveId(this.#random).toString(16)}.part`
     const step = <T>(work: Promise<T>) => work.catch(failure('write', path))
+    if (this.#mustExist && !(await step(files.exists(this.#directory))))
+      throw missingDirectoryError(this.#directory)
     await step(makeSyncedDirectory(files, dirname(path)))
     const file = await step(files.open(staged, 'create'))
     try {

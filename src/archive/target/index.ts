@@ -1,4 +1,4 @@
-export type { TargetFiles } from './directory-target.js'
+export { missingDirectoryError, type TargetFiles } from './directory-target.js'
 export { decryptedView, isEncrypted, openDecrypted } from './encryption/decrypted-file.js'
 export {
   type BackupKeys,

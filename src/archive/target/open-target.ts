@@ -17,6 +17,11 @@ export interface TargetEnvironment {
   readonly clock?: Clock
   /** The age identity file of an encrypted archive. Changes to it take effect while it is in use. */
   readonly keyFile?: string | undefined
+  /**
+   * Whether a write fails instead of creating the directory. A member sets this, because a directory
+   * under a bare mount point would pass for its backup once it has lost its data.
+   */
+  readonly mustExist?: boolean
 }
 
 /**
@@ -45,10 +50,14 @@ export function asArchive(
 /** Like {@link openTarget}, for single objects as they are stored, whether or not they are encrypted. */
 export async function openRawTarget(
   location: string,
-  { files = memberFileSystem, random = systemRandom }: Omit<TargetEnvironment, 'keyFile'> = {},
+  {
+    files = memberFileSystem,
+    random = systemRandom,
+    mustExist = false,
+  }: Omit<TargetEnvironment, 'keyFile'> = {},
 ): Promise<Target> {
   rejectUnsupportedUrl(location)
-  if (!isS3Url(location)) return new DirectoryTarget(location, files, random)
+  if (!isS3Url(location)) return new DirectoryTarget(location, files, random, { mustExist })
   const parsed = parseS3Url(location)
   const { S3Target } = await import('./s3-target.js')
   return S3Target.open(parsed)

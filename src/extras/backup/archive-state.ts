@@ -1,6 +1,5 @@
-import { dirname } from 'node:path'
 import { type Catalogue, hasWrites, readCatalogue } from '../../archive/format/index.js'
-import type { Target } from '../../archive/target/index.js'
+import { missingDirectoryError, type Target } from '../../archive/target/index.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { MemberDisk } from '../../member/data-directory/member-disk.js'
 
@@ -14,17 +13,15 @@ export interface ArchiveState {
 
 /**
  * Reads a member's own backup.
- * @param mayBeNew whether a missing directory that the member can create counts as empty
  * @throws `backup-key`, or an error of the target
  */
 export async function readArchiveState(
   target: Target,
   disk: MemberDisk,
   signal: AbortSignal | undefined,
-  mayBeNew = false,
 ): Promise<ArchiveState> {
   // Checked first, in case it is mounted during the listing.
-  const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory, mayBeNew))
+  const unmounted = await target.inspect?.((directory) => mountProblem(disk, directory))
   await target.encryption?.check({ signal })
   const catalogue = await readCatalogue(target, signal)
   const { timelines, problems, snapshots } = catalogue
@@ -37,22 +34,11 @@ export async function readArchiveState(
 async function mountProblem(
   disk: MemberDisk,
   directory: string,
-  mayBeNew: boolean,
 ): Promise<MetastoreError | undefined> {
-  const problem = (state: string, remedy: string) =>
-    new MetastoreError(
-      'backup-unreachable',
-      `${directory} ${state}; mount it, or ${remedy} if the cluster is new`,
-    )
-  const missing = problem('does not exist', 'create it')
-  let existing = directory
-  while (existing !== dirname(existing) && !(await disk.fileSystem.exists(existing))) {
-    if (!mayBeNew) return missing
-    existing = dirname(existing)
-  }
-  return disk.checkWritable(existing).then(
+  if (!(await disk.fileSystem.exists(directory))) return missingDirectoryError(directory)
+  const message = `${directory} is empty and not writable; mount it, or make it writable if the cluster is new`
+  return disk.checkWritable(directory).then(
     () => undefined,
-    () =>
-      existing === directory ? problem('is empty and not writable', 'make it writable') : missing,
+    () => new MetastoreError('backup-unreachable', message),
   )
 }

@@ -19,7 +19,7 @@ import { KeyCheck } from './monitor/key-check.js'
 import { BackupMonitor, type Recoveries } from './monitor/monitor.js'
 import { placeIdOf, placeOf } from './place.js'
 import { ScheduledBackups } from './scheduled-backups.js'
-import { type Sharing, sharingOf } from './shared-target.js'
+import { isSharedTarget } from './shared-target.js'
 import { checkStoredRecords } from './stored-records.js'
 
 /** A gap cannot be repaired, so it is reported only for long enough to be noticed. */
@@ -48,7 +48,7 @@ export class Backups {
   #lastError: string | undefined
   /** When the target last failed to show whether it is shared. Undefined once it has. */
   #unreadMs: number | undefined
-  #sharing: Sharing = 'own'
+  #isShared = false
 
   constructor(
     data: OpenedData,
@@ -91,7 +91,7 @@ export class Backups {
 
   start(topics: Topics): void {
     this.#topics = topics
-    if (!this.#configuration.continuous?.isDefault || this.#memory.hasSeenArchive)
+    if (this.#configuration.continuous === undefined || this.#memory.hasSeenArchive)
       this.#begin(topics)
     // Closing does not wait for this, because a call to a hung file system cannot be canceled.
     const { signal } = this.#closing
@@ -107,20 +107,22 @@ export class Backups {
   async #beginIfKnown(topics: Topics, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#data.environment
     if (clock.nowMs() < (this.#unreadMs ?? Number.NEGATIVE_INFINITY) + sharingRetryMs) return
-    const sharing = await sharingOf(this.#data, this.#target, signal).catch((error: unknown) => {
-      if (signal.aborted || hasCode(error, 'no-leader')) return undefined
-      if (this.#unreadMs === undefined) logger.error('backup failed', { error })
-      this.#unreadMs = clock.nowMs()
-      this.#key.onFailure(error)
-      return undefined
-    })
-    if (sharing === undefined || signal.aborted) return
+    const isShared = await isSharedTarget(this.#data, this.#target, signal).catch(
+      (error: unknown) => {
+        if (signal.aborted || hasCode(error, 'no-leader')) return undefined
+        if (this.#unreadMs === undefined) logger.error('backup failed', { error })
+        this.#unreadMs = clock.nowMs()
+        this.#key.onFailure(error)
+        return undefined
+      },
+    )
+    if (isShared === undefined || signal.aborted) return
     this.#unreadMs = undefined
-    this.#sharing = sharing
-    if (sharing !== 'own') {
+    this.#isShared = isShared
+    if (isShared) {
       logger.warn("saving only scheduled snapshots, because the backup holds another cluster's", {
         location: this.#target.locate(),
-        hint: 'for a continuous backup, give this cluster its own --backup-directory, or pass --backup-continuous if the others are gone',
+        hint: 'for a continuous backup, give this cluster its own --backup-directory',
       })
       this.#continuous = undefined
       this.monitor = undefined
@@ -253,8 +255,8 @@ export class Backups {
   }
 
   #sharingProblems(): Problem[] {
-    if (this.#sharing !== 'unclear') return []
-    const message = `member ${this.#data.configuration.name} saves only scheduled snapshots, because the backup is of a cluster at other addresses`
+    if (!this.#isShared) return []
+    const message = `member ${this.#data.configuration.name} saves only scheduled snapshots, because the backup holds another cluster's`
     return [problem('backup-not-continuous', message)]
   }
 

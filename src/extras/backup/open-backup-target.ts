@@ -12,7 +12,13 @@ export const backupOpener: MemberExtras['backupOpener'] = ({ configuration, envi
   return async (cleanup) => {
     if (backups === undefined) return undefined
     const { directory, keyFile } = backups
-    const target = await openBackupTarget(directory, { files, random, clock, keyFile })
+    const target = await openBackupTarget(directory, {
+      files,
+      random,
+      clock,
+      keyFile,
+      mustExist: true,
+    })
     cleanup.defer(async () => target.close())
     return target
   }

@@ -27,17 +27,21 @@ export async function readArchive(
   const members: ArchivedMember[] = []
   try {
     const location = target.locate()
-    const { continuous, isExpected = false } = configuration.backups ?? {}
-    const { catalogue, isUsed, unmounted } =
-      state ?? (await readArchiveState(target, disk, signal, !isExpected))
+    const continuous = configuration.backups?.continuous
+    const { catalogue, isUsed, unmounted } = state ?? (await readArchiveState(target, disk, signal))
     const claim = pendingClaim(catalogue)
-    const isTaken = claim !== undefined || isUsed || (isExpected && catalogue.snapshots.length > 0)
+    const isTaken = claim !== undefined || isUsed
     // An archive that the cluster no longer writes may be far older than its snapshots.
     if (continuous === undefined || !isTaken) {
       if (unmounted !== undefined) throw unmounted
       const own = await findOwnSnapshot(configuration, target, signal)
       if (own !== undefined) {
         const message = `${location} has no continuous backup to restore, but ${own} may hold this cluster's data`
+        throw new MetastoreError('backup-not-found', message)
+      }
+      // They may be this cluster's, from other addresses. If not, it would get no archive here.
+      if (continuous !== undefined && catalogue.snapshots.length > 0) {
+        const message = `${location} has no continuous backup, only snapshots that do not list this member; give a new cluster its own --backup-directory, or pass --backup-continuous=false`
         throw new MetastoreError('backup-not-found', message)
       }
       return { facts: { kind: 'empty', members } }

@@ -3,7 +3,6 @@
 import {
   type Catalogue,
   lastActiveMs,
-  listBaseSnapshots,
   listRestores,
   pendingSuccessor,
   readCatalogue,
@@ -62,24 +61,10 @@ export async function findLaterSnapshot(
 }
 
 /**
- * `unclear`: the cluster was restored, and the target has an archive of other addresses. Only the
- * operator knows whether it has replaced that cluster, or is a copy of it.
+ * Whether the target holds another cluster's snapshots, and no archive that this cluster continues.
+ * @throws `no-leader` until the cluster's bootstrap is known, or an error of the target
  */
-export type Sharing = 'own' | 'shared' | 'unclear'
-
-/** @throws `no-leader` until the cluster's bootstrap is known, or an error of the target */
-export async function sharingOf(
-  data: OpenedData,
-  target: Target,
-  signal: AbortSignal,
-): Promise<Sharing> {
-  if (!(await isSharedTarget(data, target, signal))) return 'own'
-  if (data.peers.directory.standing.restoredRevision === 0) return 'shared'
-  return (await listBaseSnapshots(target, signal)).size > 0 ? 'unclear' : 'shared'
-}
-
-/** Whether the target holds another cluster's snapshots, and no archive that this cluster continues. */
-async function isSharedTarget(
+export async function isSharedTarget(
   { configuration, identity: { clusterId }, peers, store, time }: OpenedData,
   target: Target,
   signal: AbortSignal,

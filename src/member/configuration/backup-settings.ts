@@ -4,7 +4,12 @@ import { messageOf } from '../../base/errors/errors.js'
 import { noBackupKey } from './backup-key.js'
 import type { Checks } from './checks.js'
 import { startsAtHome } from './file-paths.js'
-import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
+import {
+  differsFromDefault,
+  type RawValues,
+  type SettingName,
+  type SettingValues,
+} from './settings/settings.js'
 
 export interface BackupConfiguration {
   /** An absolute path, or `s3://bucket/prefix`. */
@@ -15,8 +20,6 @@ export interface BackupConfiguration {
   /** Number of backups to keep. */
   readonly keep: number
   readonly includesRecords: boolean
-  /** Whether `--restore-if-empty` was given, which says that the target exists and is this cluster's alone. */
-  readonly isExpected?: boolean
   /** Undefined with `--backup-continuous=false`. */
   readonly continuous?: ContinuousBackupConfiguration | undefined
 }
@@ -25,14 +28,9 @@ export interface ContinuousBackupConfiguration {
   /** The interval between segments. */
   readonly intervalMs: number
   readonly retentionMs: number
-  /** Whether `--backup-continuous` was omitted. The cluster then begins no archive in a shared target. */
-  readonly isDefault: boolean
 }
 
-export function backupConfiguration(
-  raw: RawValues,
-  values: SettingValues,
-): BackupConfiguration | undefined {
+export function backupConfiguration(values: SettingValues): BackupConfiguration | undefined {
   const directory = values['backup-directory']
   if (directory === undefined) return undefined
   const { 'backup-every': everyMs, 'backup-keep': keep, 'backup-key-file': keyFile } = values
@@ -42,25 +40,24 @@ export function backupConfiguration(
     everyMs,
     keep,
     includesRecords: values['backup-include-records'],
-    ...(isOn(raw, values, 'restore-if-empty') && { isExpected: true }),
     ...(values['backup-continuous'] && {
       continuous: {
         intervalMs: values['backup-segment-interval'] ?? (isS3Url(directory) ? 5000 : 1000),
-        retentionMs: retentionOf(raw, values),
-        isDefault: !raw.has('backup-continuous'),
+        retentionMs: retentionOf(values),
       },
     }),
   }
 }
 
-/** Unless `--backup-continuous` is given, the archive reaches as far back as scheduled snapshots would. */
-function retentionOf(raw: RawValues, values: SettingValues): number {
-  const retentionMs = values['backup-retention']
-  if (raw.has('backup-continuous')) return retentionMs
-  const keptMs = values['backup-keep'] * values['backup-every']
-  const [hasKeep, hasRetention] = [raw.has('backup-keep'), raw.has('backup-retention')]
-  if (hasKeep === hasRetention) return Math.max(keptMs, retentionMs)
-  return hasKeep ? keptMs : retentionMs
+const weekMs = 7 * 24 * 3_600_000
+
+/** The default deletes nothing that scheduled snapshots with the same settings would keep. */
+function retentionOf(values: SettingValues): number {
+  return values['backup-retention'] ?? Math.max(weekMs, scheduledSpanMs(values))
+}
+
+function scheduledSpanMs(values: SettingValues): number {
+  return values['backup-keep'] * values['backup-every']
 }
 
 const continuousSettings: readonly SettingName[] = ['backup-segment-interval', 'backup-retention']
@@ -83,7 +80,7 @@ export function checkBackups(raw: RawValues, checks: Checks, dataDirectory: stri
       locationProblem(directory, dataDirectory),
     )
     checks.compare('backup-retention', [], () =>
-      isTurnedOff && raw.has('backup-retention')
+      isTurnedOff && values['backup-retention'] !== undefined
         ? 'has no effect with --backup-continuous=false; use --backup-keep'
         : undefined,
     )
@@ -102,15 +99,20 @@ function isOn(raw: RawValues, values: SettingValues, name: SettingName): boolean
 
 /** Warns of each setting that will not do what it appears to do. */
 export function backupWarnings(raw: RawValues, values: SettingValues): string[] {
-  const warn = (name: SettingName, text: string): string[] =>
-    isOn(raw, values, name) ? [`${raw.get(name)?.origin}: ${text}`] : []
   if (values['backup-directory'] === undefined || !values['backup-continuous']) return []
-  const keepText = 'does not limit the snapshots of --backup-continuous; use --backup-retention'
-  const warnings = raw.has('backup-continuous') ? warn('backup-keep', keepText) : []
-  if (retentionOf(raw, values) < values['backup-every']) {
+  const warnings: string[] = []
+  const warn = (name: SettingName, text: string) =>
+    warnings.push(`${raw.get(name)?.origin}: ${text}`)
+  const retentionMs = retentionOf(values)
+  if (differsFromDefault(raw, 'backup-keep') && retentionMs !== scheduledSpanMs(values))
+    warn(
+      'backup-keep',
+      'does not limit the snapshots of --backup-continuous; use --backup-retention',
+    )
+  if (retentionMs < values['backup-every']) {
     const text =
       'backups are kept for up to twice --backup-every, which is longer than --backup-retention'
-    warnings.push(...warn(raw.has('backup-retention') ? 'backup-retention' : 'backup-every', text))
+    warn('backup-retention', text)
   }
   return warnings
 }

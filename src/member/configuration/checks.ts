@@ -55,7 +55,7 @@ export class Checks {
   /** The unit depends on `auto-compaction-mode`. */
   readRetention(): CompactionRetention | undefined {
     const name = 'auto-compaction-retention'
-    if (this.#wrong.has('auto-compaction-mode')) return undefined
+    if (this.values[name] === '' || this.#wrong.has('auto-compaction-mode')) return undefined
     const schema = retention(this.values['auto-compaction-mode'])
     return this.#read(name, schema, this.values[name], () => undefined)
   }

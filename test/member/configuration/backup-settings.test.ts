@@ -31,7 +31,7 @@ test('a file with relative paths does not hide an unexpanded "~"', () => {
 test.each([
   [`${continuous} --backup-keep=3`, '--backup-keep: does not limit'],
   [`${continuous} --backup-retention=1h`, '--backup-retention: backups are kept for up to'],
-  [`${continuous} --backup-every=720h`, '--backup-every: backups are kept for up to'],
+  [`${directory} --backup-keep=30 --backup-retention=48h`, '--backup-keep: does not limit'],
 ])('%s causes a warning', (line, text) => {
   expect(warningsOf(line)).toEqual([expect.stringContaining(text)])
 })
@@ -52,10 +52,11 @@ test.each([
   ['--backup-every=1h', 168],
   ['--backup-every=48h', 336],
   ['--backup-keep=30', 720],
-  ['--backup-every=1h --backup-keep=3', 3],
+  ['--backup-every=1h --backup-keep=3', 168],
   ['--backup-retention=48h', 48],
-  ['--backup-retention=48h --backup-keep=30', 720],
-  ['--backup-continuous --backup-keep=1', 168],
+  ['--backup-retention=48h --backup-keep=30', 48],
+  ['--backup-retention=168h --backup-keep=30', 168],
+  ['--backup-continuous --backup-keep=30', 720],
 ])('with "%s", the archive covers %i hours', (line, hours) => {
   const { backups } = setup({ words: `${directory} ${line}`.trim().split(' ') }).configuration
   expect(backups.continuous.retentionMs).toBe(hours * 3_600_000)

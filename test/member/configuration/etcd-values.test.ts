@@ -29,9 +29,7 @@ describe('a value that etcd starts with', () => {
     '--election-timeout=+1_000',
   ])('%s means the default', (line) => {
     const { configuration, warnings } = setUp(line)
-    expect({ ...configuration, identityGiven: false }).toEqual(
-      setUp('--name=default').configuration,
-    )
+    expect(configuration).toEqual(setUp('--name=default').configuration)
     expect(warnings).toEqual([])
   })
 

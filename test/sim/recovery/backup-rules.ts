@@ -84,7 +84,10 @@ export async function isBackedUp(scene: Scene): Promise<boolean> {
 }
 
 /** Follows the remedies. Nothing better than the present archive is left. */
-export async function repairBackup({ site }: Scene, findings: readonly Problem[]): Promise<void> {
+export async function repairBackup(
+  { site, oracle }: Scene,
+  findings: readonly Problem[],
+): Promise<void> {
   for (const { detail, remedy } of findings) {
     if (!findRemedy(remedy, remedies['accept-missing-backup'])) continue
     // The problem outlasts the command by some seconds, and a second run fails.
@@ -93,9 +96,10 @@ export async function repairBackup({ site }: Scene, findings: readonly Problem[]
     })
   }
   if (findings.some(({ id }) => id === 'backup-not-continuous')) {
-    site.backup.flags = [...site.backup.flags, '--backup-continuous']
-    // The next round starts them.
+    // The next round starts them. An emptied bucket stands for a target of their own.
     await site.stop(site.names)
+    for (const era of oracle.ledger.eras) era.isErased = true
+    await site.backup.replace(new Map())
   }
   if (!findings.some(({ remedy }) => remedy.includes('--verify'))) return
   await site.backup.audit()

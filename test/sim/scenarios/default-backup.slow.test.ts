@@ -1,11 +1,13 @@
 // What `--backup-directory` gives without other flags.
 
 import { expect, test } from 'vitest'
+import { readClaim } from '../../../src/archive/format/index.js'
+import { asArchive } from '../../../src/archive/target/index.js'
 import { runRecover } from '../../remedies/recover-steps.js'
 import { bytes } from '../../support/requests.js'
 import { newestSnapshot, runFileRestore } from '../archive/restore-command.js'
 import { SimulatedCluster } from '../simulated-cluster.js'
-import { bucketUrl } from '../world/bucket.js'
+import { bucketUrl, readerOf } from '../world/bucket.js'
 import { clusterFlags } from '../world/machine.js'
 
 const flags = ['--engine=memory', `--backup-directory=${bucketUrl}`]
@@ -106,10 +108,15 @@ test('an empty member restores an archive whose later snapshots add nothing', as
   await expectRestore(cluster)
 })
 
-test("a new cluster starts beside another's snapshots, and begins no archive", async () => {
+test("a new cluster exits beside another's snapshots, unless it saves only snapshots", async () => {
   const cluster = await backedUp(scheduled)
-  await startOther(cluster, [])
-  expect([cluster.logs('z', shared).length, archiveOf(cluster)]).toEqual([1, []])
+  const machine = cluster.addIsolatedMachine('z')
+  const own = [...clusterFlags('z', ['z']), ...flags]
+  machine.start(own)
+  await cluster.until(() => machine.process === undefined)
+  expect(machine.failure.message).toContain('or pass --backup-continuous=false')
+  machine.start([...own, ...scheduled])
+  await cluster.until(() => savedBy(cluster, 'z').length > 0)
 })
 
 test('a cluster that shares its target keeps to snapshots, even after an outage', async () => {
@@ -125,10 +132,6 @@ test('a cluster that shares its target keeps to snapshots, even after an outage'
   await cluster.until(() => savedBy(cluster, 'a').length > count + 3)
   expect([cluster.logs('a', shared).length, archiveOf(cluster)]).toEqual([1, []])
   expect(filesOf(cluster)).toEqual(expect.arrayContaining(savedBy(cluster, 'z')))
-
-  cluster.kill('a')
-  await cluster.start('a', ['--backup-continuous'])
-  await cluster.until(() => archiveOf(cluster).length > 0)
 })
 
 test("a cluster continues its archive beside another's snapshots, also after a restore", async () => {
@@ -167,20 +170,34 @@ async function restoreElsewhere(cluster: SimulatedCluster) {
   }
 }
 
-test('a restore at a new address reports that it does not continue the archive, until it is told', async () => {
+test('a restore at a new address reports that it saves only snapshots, until it has its own target', async () => {
   const cluster = await backedUp()
   const reportsAfterStart = await restoreElsewhere(cluster)
   const timelines = () => cluster.logs('z', 'started a timeline of the continuous backup').length
   expect([await reportsAfterStart(), await reportsAfterStart()]).toEqual([true, true])
   expect([await reportsAfterStart(...scheduled), timelines()]).toEqual([false, 0])
   expect(await reportsAfterStart('--backup-directory=/own/backups')).toBe(false)
-  expect([await reportsAfterStart('--backup-continuous'), timelines()]).toEqual([false, 2])
-  expect(await reportsAfterStart()).toBe(false)
+  expect([await reportsAfterStart('--backup-continuous'), timelines()]).toEqual([true, 1])
 })
 
-test('a restore at a new address reports nothing beside scheduled snapshots', async () => {
+test('a restore at a new address also reports that beside scheduled snapshots', async () => {
   const reportsAfterStart = await restoreElsewhere(await backedUp(scheduled))
-  expect(await reportsAfterStart()).toBe(false)
+  expect([await reportsAfterStart(), await reportsAfterStart(...scheduled)]).toEqual([true, false])
+})
+
+test('a recovery from the archive at a new address claims it', async () => {
+  const cluster = await backedUp()
+  cluster.kill('a')
+  const machine = cluster.addIsolatedMachine('z')
+  const own = [...clusterFlags('z', ['z']), ...flags]
+  await runRecover(cluster, 'z', `recover ${own.join(' ')} --from backup`)
+  expect(await readClaim(asArchive(readerOf(cluster.bucket.objects), {}))).toMatchObject({
+    name: 'z',
+  })
+  machine.start(own)
+  await cluster.advance(8000)
+  const { problems } = await cluster.complete(machine.port.services.statuses.survey())
+  expect(problems.findings.filter(({ id }) => id.startsWith('backup-'))).toEqual([])
 })
 
 test('a recovery writes no claim beside scheduled snapshots', async () => {
@@ -198,7 +215,58 @@ test('a recovery writes no claim beside scheduled snapshots', async () => {
   expect([cluster.logs('a', shared).length, archiveOf(cluster)]).toEqual([1, []])
 })
 
-test('a first start creates a missing backup directory', async () => {
-  const cluster = await backedUp(['--backup-directory=/new/backups'])
-  expect(savedBy(cluster, 'a')).not.toEqual([])
-})
+const directory = "/mnt/a's backups"
+
+/** Returns a cluster whose backup directory nobody creates. */
+function withDirectory(...more: string[]) {
+  const own = ['--engine=memory', `--backup-directory=${directory}`, ...often, ...more]
+  const cluster = new SimulatedCluster({ flags: own, names: ['a'] })
+  const machine = cluster.machine('a')
+  machine.createsBackupDirectory = false
+  machine.disk.provide('/mnt')
+  return { cluster, machine }
+}
+
+const mkdir = String.raw`mkdir -p '/mnt/a'\''s backups'`
+
+test.each([[[]], [scheduled]])(
+  'a member without data and with %j waits until its backup directory exists',
+  async (mode) => {
+    const { cluster, machine } = withDirectory(...mode)
+    machine.start(cluster.flagsOf('a'))
+    await cluster.advance(20_000)
+    expect([machine.port, machine.disk.has(directory)]).toEqual([undefined, false])
+    const [wait] = cluster.logs('a', 'cannot reach the backup to restore; retrying')
+    expect(String(wait.fields.missing)).toContain(mkdir)
+    machine.disk.provide(directory)
+    await cluster.until(() => savedBy(cluster, 'a').length > 0)
+  },
+)
+
+test.each([[[]], [scheduled]])(
+  'a member with data and %j serves without its backup directory, and does not create it',
+  async (mode) => {
+    const { cluster, machine } = withDirectory(...mode)
+    machine.disk.provide(directory)
+    await cluster.start('a')
+    await cluster.until(() => savedBy(cluster, 'a').length > 0)
+    await cluster.stop('a')
+    const mounted = machine.disk.copy(directory)
+    machine.disk.erase(directory)
+    await cluster.start('a')
+    await cluster.complete(storeOf(cluster).put({ key }))
+    await cluster.advance(20_000)
+    expect(machine.disk.has(directory)).toBe(false)
+    expect(
+      cluster
+        .logs('a')
+        .map(({ fields }) => `${fields.error}`)
+        .join(),
+    ).toContain(mkdir)
+    const { problems } = await cluster.complete(machine.port.services.statuses.survey())
+    expect(problems.findings.map(({ id }) => id)).toContain('backup-failing')
+    const count = savedBy(cluster, 'a').length
+    machine.disk.restore(directory, mounted)
+    await cluster.until(() => savedBy(cluster, 'a').length > count)
+  },
+)

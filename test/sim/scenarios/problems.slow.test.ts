@@ -125,6 +125,7 @@ describe.each([
     const cluster = await backedUp(location)
     cluster.bucket.objects.clear()
     cluster.machine('a').disk.erase('/backups')
+    cluster.machine('a').disk.provide('/backups')
     await cluster.advance(65_000)
     const lasting = mode.includes('--backup-continuous') ? ['backup-missing'] : []
     expect(await kindsOf(cluster)).toEqual([...lasting, 'backup-gap'])

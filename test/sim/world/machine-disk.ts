@@ -56,6 +56,13 @@ export class MachineDisk extends SimulatedDisk {
     return disk
   }
 
+  /** Like `mkdir -p`, but at once and durably. */
+  provide(directory: string): void {
+    if (directory === '/' || this.has(directory)) return
+    this.provide(dirname(directory))
+    this.restore(directory, new Map([[directory, 'directory']]))
+  }
+
   /** Creates the engine on first use. */
   async openEngine(folder: string): Promise<EngineDisk> {
     if (!this.engines.has(folder)) {

@@ -1,4 +1,5 @@
 import { compressInline } from '../../../src/archive/format/index.js'
+import { isS3Url } from '../../../src/archive/target/index.js'
 import { hasCode } from '../../../src/base/errors/errors.js'
 import { isError } from '../../../src/base/runtime/realm.js'
 import { readInvocation } from '../../../src/cli/parsing/command-line.js'
@@ -83,6 +84,8 @@ export class SimulatedMachine {
   peers: SimulatedPeers | undefined
   port: ClientPort | undefined
   member: Bound<Member> | undefined
+  /** Whether a start first creates a missing backup directory, as an operator would. */
+  createsBackupDirectory = true
   /** The number of processes started. */
   lives = 0
   /** The first failure of the latest process. */
@@ -103,6 +106,8 @@ export class SimulatedMachine {
   /** Starts a process with the flags of the `metastore` command. */
   start(flags: readonly string[], options: StartOptions = {}): void {
     const configuration = configurationOf(flags)
+    const backups = configuration.backups?.directory
+    if (this.createsBackupDirectory && backups && !isS3Url(backups)) this.disk.provide(backups)
     const process = this.#spawn(options.clockRate)
     const { signal } = this.#interrupt
     this.#serve(process, configuration, options, signal)

@@ -1,6 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises'
 import { type Container, kubernetesContainers } from '../../cluster/deploy/containers.js'
 import { onLoopback } from '../../cluster/deploy/loopback.js'
+import { createBackupDirectory } from '../../support/backup-directory.js'
 import type { MemberSpec } from '../../support/cluster-processes.js'
 import { StartedProcess } from '../../support/started-process.js'
 import { waitFor } from '../../support/wait-for.js'
@@ -14,6 +15,7 @@ export class DeployedCluster extends MixedCluster {
     const specs: readonly MemberSpec[] = [...containers.keys()]
     super(specs as Three<MemberSpec>, async ({ entryPoint, flags }, spec) => {
       const { args, env } = containers.get(spec) as Container
+      createBackupDirectory(flags)
       const started = await StartedProcess.start({
         command: process.execPath,
         args: [entryPoint, ...args, ...flags],

@@ -1,7 +1,6 @@
 // The files in the folders of members, clients and the administrator.
 
 import { isIP } from 'node:net'
-import { isS3Url } from '../../../archive/target/index.js'
 import { shellWord } from '../../../base/encoding/quoting.js'
 import { type Identity, issueCertificate, type Validity } from '../../../net/tls/certificates.js'
 import { type ClusterPlan, initialClusterOf, type PlannedMember, urlOf } from './cluster-plan.js'
@@ -102,13 +101,10 @@ export function configFileText(
 ): string {
   const isBindable = isIP(member.host) !== 0 || member.host === 'localhost'
   const listening = isBindable ? member : { ...member, host: '0.0.0.0' }
-  const mounted = `# Without data, wait for this directory instead of creating it: it may not be mounted.
-restore-if-empty: true
-`
   const backup = `
 # Back up every change, and restore the backup if all members have lost their data.
 backup-directory: ${JSON.stringify(plan.backupUrl)}
-${isS3Url(plan.backupUrl ?? '') ? '' : mounted}${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
+${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true
 flags-override-file: true

@@ -59,11 +59,7 @@ export function withSharedSettings(
   return { text: document.toString({ lineWidth: 0 }), copied, warnings }
 }
 
-/** Giving these, even with the default value, changes the backup's retention or what a start waits for. */
-const explicitSetting = /^(backup-(continuous|keep|retention)|restore-if-empty)$/
-
 function valueIn(given: Settings, name: string): unknown {
-  if (explicitSetting.test(name)) return given.get(name)
   return given.get(name) ?? (isSettingName(name) ? known[name].defaultText : undefined)
 }
 

@@ -48,9 +48,9 @@ export const backupKinds = {
   'backup-not-continuous': {
     severity: 'warning',
     scope: 'cluster',
-    title: 'A restored cluster saves only scheduled snapshots',
+    title: 'A shared backup gets only scheduled snapshots',
     remedy:
-      'If it replaces the cluster that wrote the backup, restart each member with `--backup-continuous`. Otherwise give it its own `--backup-directory`, or keep to snapshots with `--backup-continuous=false`.',
+      'Give this cluster its own `--backup-directory`, even if it replaces the one that wrote the backup. Or keep to snapshots with `--backup-continuous=false`.',
   },
   'backup-records-differ': {
     severity: 'warning',

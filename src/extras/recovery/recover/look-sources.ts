@@ -94,8 +94,7 @@ export class SourceReview {
     const { configured, environment } = this.#run
     if (configured)
       await this.#attempt(found, 'the backup', async () => {
-        // After a total loss, the member creates its backup directory again.
-        const state = await readArchiveState(configured, environment.disk, environment.signal, true)
+        const state = await readArchiveState(configured, environment.disk, environment.signal)
         if (state.unmounted) throw state.unmounted
         await this.#addArchive(found, configured, 'the backup')
       })

@@ -71,16 +71,21 @@ export async function look(run: Run, known: Known = {}): Promise<RecoveryFacts> 
 }
 
 export async function lookAtConfigured(
-  { configured, configuration, environment }: Run,
+  { configured, configuration, environment, source }: Run,
   own: OwnFacts,
 ): Promise<RecoveryFacts['backup']> {
   if (configured === undefined) return undefined
-  const found = await lookAtBackup(configured, environment, storedClusterIds(own)[0])
+  const [clusterId] = storedClusterIds(own)
+  const found = await lookAtBackup(configured, environment, clusterId)
   const continuous = configuration.backups?.continuous
+  const isSource =
+    source === undefined ||
+    (source.kind === 'backup' && source.target.locate() === configured.locate())
   // Other clusters must not find this one's offers and claim in a target that is shared for snapshots.
   const hasArchive =
     found.members.some((each) => isAt(each, advertisedPeerUrls(configuration))) ||
-    (found.kind === 'data' && found.history.clusterId === storedClusterIds(own)[0])
-  const mayBeShared = continuous?.isDefault && found.snapshot !== undefined && !hasArchive
+    (found.kind === 'data' &&
+      (clusterId === undefined ? isSource : found.history.clusterId === clusterId))
+  const mayBeShared = found.snapshot !== undefined && !hasArchive
   return { ...found, isContinuous: continuous !== undefined && !mayBeShared }
 }

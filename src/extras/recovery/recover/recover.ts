@@ -65,7 +65,13 @@ export async function recover(
   const { from, to: point = { kind: 'latest' }, timeline } = request
   const cleanup = new CleanupStack()
   const open = async (url: string, keyFile: string | undefined) => {
-    const target = await openBackupTarget(url, { files: disk.fileSystem, random, clock, keyFile })
+    const target = await openBackupTarget(url, {
+      files: disk.fileSystem,
+      random,
+      clock,
+      keyFile,
+      mustExist: true,
+    })
     cleanup.defer(() => target.close())
     return target
   }

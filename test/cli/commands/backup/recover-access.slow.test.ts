@@ -149,7 +149,13 @@ test('snapshot restore stops if it cannot read the backup, but not if there is n
     if (path === at('mount-point')) throw new Error('permission denied')
   })
   using _noSupport = vi.spyOn(S3Target, 'open').mockRejectedValue(new Error('not installed'))
-  for (const backup of [locked, `${locked} --dry-run`, at('mount-point/a'), 's3://bucket/a']) {
+  for (const backup of [
+    locked,
+    `${locked} --dry-run`,
+    at('mount-point'),
+    at('missing'),
+    's3://bucket/a',
+  ]) {
     const { code, err } = await restore(backup)
     expect(code, backup).toBe(2)
     expect(err).toMatch(/check the backup, which is unreadable.*add --keep-access=false/s)
@@ -158,9 +164,8 @@ test('snapshot restore stops if it cannot read the backup, but not if there is n
   expect((await restore(at('backups'))).err).toContain('kept the newer users')
   expect(await restore(`${locked} --keep-access=false`)).toMatchObject({ code: 0 })
   expect(await restore(locked, 'blank.db')).toMatchObject({ code: 0 })
-  await mkdir(at('empty'))
-  for (const lost of ['empty', 'missing'])
-    expect(await restore(at(lost))).toMatchObject({ code: 0, err: '' })
+  await mkdir(at('missing'))
+  expect(await restore(at('missing'))).toMatchObject({ code: 0, err: '' })
 })
 
 test("a restore takes no users from another cluster's snapshot on a shared target", async () => {

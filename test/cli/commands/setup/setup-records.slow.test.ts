@@ -125,7 +125,6 @@ test('a new folder gets the edits that the others share, but none for one member
   expect(text).not.toMatch(/auto-compaction-retention|force-new-cluster/)
   expect(parse(text)).toMatchObject({
     name: 'c',
-    'restore-if-empty': true,
     'anonymous-client-urls': true,
     'backup-retention': '2160h',
     'backup-directory': 's3://bucket/new',
@@ -133,15 +132,13 @@ test('a new folder gets the edits that the others share, but none for one member
   })
 })
 
-test.each(['backup-continuous: true', 'backup-retention: 168h'])(
-  'a new folder gets %s, without which backup-keep would shorten the retention',
-  async (line) => {
-    const cluster = await createCluster(['a'], {})
-    appendFileSync(cluster.path('a/metastore.yaml'), `backup-keep: 2\n${line}\n`)
-    await runLine(`cert member b=127.0.0.22 --dir ${cluster.path('.')}`, {})
-    expect(readFileSync(cluster.path('b/metastore.yaml'), 'utf8')).toContain(line)
-  },
-)
+test('a new folder gets a retention of a week, which backup-keep would otherwise extend', async () => {
+  const cluster = await createCluster(['a'], {})
+  const line = 'backup-retention: 168h'
+  appendFileSync(cluster.path('a/metastore.yaml'), `backup-keep: 30\n${line}\n`)
+  await runLine(`cert member b=127.0.0.22 --dir ${cluster.path('.')}`, {})
+  expect(readFileSync(cluster.path('b/metastore.yaml'), 'utf8')).toContain(line)
+})
 
 test('a misspelled key of another folder is reported, and not copied', async () => {
   const cluster = await createCluster(['a', 'b'], {})
