@@ -98,7 +98,7 @@ test('set-aside keys and records are read beside the running cluster', async () 
   const [[group, log]] = await readAsideLog(fileSystem, cluster.path('copy/partitions/log'), 1)
   const GROUP = toHexId(group)
   const copies = new KeptCopies(fileSystem, cluster.path('a/data/partitions'))
-  await copies.keepReplica(group, cluster.path(`copy/partitions/records/${GROUP}`), log)
+  await copies.keepReplica(group, cluster.path(`copy/partitions/records/${GROUP}`), log, 'repair')
   await cluster.start('a')
   await cluster.as('admin', 'put k later')
 

@@ -20,8 +20,8 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
     'replaces the output or cache file that a user named',
   ],
   'base/disk/set-aside.ts': [
-    '1 remove, 2 rename',
-    'fills a new copy; deletes neither the oldest nor the newest',
+    '2 remove, 2 rename',
+    'fills a new copy; deletes its marker, and copies of repairs that are neither oldest nor newest',
   ],
   'cli/commands/setup/new-files.ts': [
     '2 remove, 1 rename',
@@ -69,7 +69,7 @@ const permitted: Record<string, readonly [calls: string, reason: string]> = {
   'extras/backup/backup-urls.ts': ['1 replaceFile', 'its own record, which holds no data'],
   'member/data-directory/data-copies.ts': [
     '2 moveEntries, 4 remove',
-    'fills a new copy; deletes reserves, markers, and copies that are neither oldest nor newest',
+    'fills a new copy; deletes reserves, markers, and copies of repairs that are neither oldest nor newest',
   ],
   'member/data-directory/locked-directories.ts': [
     '1 remove, 1 rename',

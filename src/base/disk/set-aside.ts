@@ -7,7 +7,13 @@ import type { FileSystem } from './file-system.js'
  */
 export const setAsideFolderName = 'set-aside'
 
-/** The oldest copy predates every repair that may have gone wrong, so it is kept besides these. */
+/** Only the copies of automatic repairs are ever pruned. Any other may be all that is left of its data. */
+export type CopyOrigin = 'repair' | 'other'
+
+/** An empty file in each copy of a repair. Being inside, it cannot outlast the copy, whose number may be reused. */
+export const repairMarkerName = 'made-by-repair'
+
+/** The oldest copy of a repair predates every repair that may have gone wrong, so it is kept besides these. */
 const newestCopiesKept = 2
 
 /** The numbers of the copies in any of `folders`, oldest first. */
@@ -26,9 +32,42 @@ export function nextCopyNumber(numbers: readonly number[]): number {
   return (numbers.at(-1) ?? 0) + 1
 }
 
-/** The copies that are neither the oldest nor among the newest. */
-export function surplusCopies(numbers: readonly number[]): number[] {
-  return numbers.slice(1, -newestCopiesKept)
+/** Starts or continues a copy below `root`. It counts as a repair's only if nothing else has added to it. */
+export async function beginCopy(
+  files: FileSystem,
+  root: string,
+  path: string,
+  origin: CopyOrigin,
+): Promise<void> {
+  await makeCopyFolder(files, root, path)
+  const marker = join(path, repairMarkerName)
+  if (origin === 'other') await files.remove(marker)
+  else if ((await files.list(path)).length === 0) await (await files.open(marker, 'create')).close()
+  await files.syncDirectory(path)
+}
+
+/** The copies of repairs, in any of `folders`, that the copy numbered `added` makes surplus if it is one too. */
+export async function surplusCopies(
+  files: FileSystem,
+  folders: readonly string[],
+  added: number,
+): Promise<number[]> {
+  const earlier: number[] = []
+  for (const number of await copyNumbers(files, ...folders)) {
+    if (number < added && (await isOfRepair(files, folders, number))) earlier.push(number)
+  }
+  return [...earlier, added].slice(1, -newestCopiesKept)
+}
+
+export async function isOfRepair(
+  files: FileSystem,
+  folders: readonly string[],
+  number: number,
+): Promise<boolean> {
+  for (const folder of folders) {
+    if (await files.exists(join(folder, String(number), repairMarkerName))) return true
+  }
+  return false
 }
 
 /** A copy has this name while it is being filled. After an interruption, filling continues. */
@@ -43,13 +82,14 @@ export interface SetAsideEvent {
 
 /** Numbers the incomplete copy in `folder`, and deletes the {@link surplusCopies}. */
 export async function completeCopy(files: FileSystem, folder: string): Promise<SetAsideEvent> {
-  const numbers = await copyNumbers(files, folder)
-  const next = nextCopyNumber(numbers)
+  const next = nextCopyNumber(await copyNumbers(files, folder))
   const path = join(folder, String(next))
   await files.rename(join(folder, incompleteCopyName), path)
   await files.syncDirectory(folder)
-  const deleted = surplusCopies([...numbers, next]).map((number) => join(folder, String(number)))
-  for (const surplus of deleted) await files.remove(surplus)
+  const isRepair = await isOfRepair(files, [folder], next)
+  const surplus = isRepair ? await surplusCopies(files, [folder], next) : []
+  const deleted = surplus.map((number) => join(folder, String(number)))
+  for (const each of deleted) await files.remove(each)
   return { path, deleted }
 }
 

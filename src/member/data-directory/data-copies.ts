@@ -1,13 +1,17 @@
 import { basename, join } from 'node:path'
 import { type FileSystem, measureSpace, readingFile } from '../../base/disk/file-system.js'
 import {
+  beginCopy,
+  type CopyOrigin,
   copyNumbers,
+  isOfRepair,
   makeCopyFolder,
   moveEntries,
   nextCopyNumber,
   setAsideFolderName,
   surplusCopies,
 } from '../../base/disk/set-aside.js'
+import { invariant } from '../../base/errors/errors.js'
 import { advise } from '../../domain/remedies/advise.js'
 import { isEntry, recordFileName } from './entries.js'
 import {
@@ -34,11 +38,13 @@ export class DataCopies {
   readonly #disk: MemberDisk
   readonly #files: FileSystem
   readonly #directories: readonly Part[]
+  readonly #folders: readonly string[]
 
   constructor(location: DirectoryLocation) {
     this.#disk = location.disk
     this.#files = location.disk.fileSystem
     this.#directories = partsOf(location)
+    this.#folders = this.#directories.map(({ path }) => join(path, setAsideFolderName))
   }
 
   /** The paths of all copies, oldest first. */
@@ -48,18 +54,16 @@ export class DataCopies {
 
   /** The space that the copies take in each directory, the data directory's first. */
   sizes(): Promise<number[]> {
-    return Promise.all(
-      this.#directories.toReversed().map(({ path }) => this.#size(join(path, setAsideFolderName))),
-    )
+    return Promise.all(this.#folders.toReversed().map((folder) => this.#size(folder)))
   }
 
   /**
    * Checks that the data fits a second time, since the member will fetch it again.
    * @throws MetastoreError `data-directory-unusable`, with instructions for the operator
    */
-  async requireRoom(): Promise<void> {
-    const numbers = await this.numbers()
-    const surplus = surplusCopies([...numbers, nextCopyNumber(numbers)])
+  async requireRoom(origin: CopyOrigin): Promise<void> {
+    const next = nextCopyNumber(await this.numbers())
+    const surplus = origin === 'repair' ? await surplusCopies(this.#files, this.#folders, next) : []
     // Directories that report the same space are on one disk.
     const spaces = await Promise.all(
       this.#directories.map(({ path }) => measureSpace(this.#files, path)),
@@ -82,8 +86,8 @@ export class DataCopies {
     }
   }
 
-  /** The step of an install that moves the data to a new copy, or finishes an interrupted move. */
-  async add({ keepsAll = false } = {}): Promise<NewCopy> {
+  /** Moves the data to a new copy, or finishes an interrupted move. Without `origin`, that keeps the one it began with. */
+  async add(origin: CopyOrigin | undefined): Promise<NewCopy> {
     const files = this.#files
     for (const part of this.#directories) {
       // A member whose lock folder was deleted still holds its record.
@@ -92,9 +96,12 @@ export class DataCopies {
       await lock?.close()
     }
     const number = await this.#mark()
+    if (origin !== undefined) await this.#begin(number, origin)
     for (const directory of this.#directories) await this.#move(directory, number)
+    const isRepair = await isOfRepair(files, this.#folders, number)
+    invariant(!isRepair || origin !== 'other', 'only a repair deletes copies')
     const deleted: string[] = []
-    for (const surplus of keepsAll ? [] : surplusCopies(await this.numbers())) {
+    for (const surplus of isRepair ? await surplusCopies(files, this.#folders, number) : []) {
       deleted.push(...(await this.#removeCopy(surplus)))
     }
     for (const { directory, name } of await this.#markers()) {
@@ -119,6 +126,15 @@ export class DataCopies {
       await this.#files.syncDirectory(path)
     }
     return number
+  }
+
+  async #begin(number: number, origin: CopyOrigin): Promise<void> {
+    for (const { path } of this.#directories) {
+      const copy = copyPath(path, number)
+      // A part without data gets no folder, unless it needs the marker.
+      if (origin === 'repair' || (await this.#files.exists(copy)))
+        await beginCopy(this.#files, path, copy, origin)
+    }
   }
 
   /** The record moves last, so that no member starts on a partial copy. */
@@ -170,8 +186,7 @@ export class DataCopies {
   }
 
   numbers(): Promise<number[]> {
-    const folders = this.#directories.map(({ path }) => join(path, setAsideFolderName))
-    return copyNumbers(this.#files, ...folders)
+    return copyNumbers(this.#files, ...this.#folders)
   }
 
   #partsOf(number: number): string[] {

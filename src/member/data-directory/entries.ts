@@ -1,4 +1,4 @@
-import { setAsideFolderName } from '../../base/disk/set-aside.js'
+import { repairMarkerName, setAsideFolderName } from '../../base/disk/set-aside.js'
 import { oldRetiringName } from '../migrations/unfinished-installs.js'
 
 /** Identifies the member that owns a directory. Without it, the directory has no data. */
@@ -29,6 +29,7 @@ const entries = {
     lockFolderName,
     tlsFolderName,
     setAsideFolderName,
+    repairMarkerName,
     stagedFolderName,
     'lost+found',
     recoveryRecordName,

@@ -1,4 +1,5 @@
 import { basename, join } from 'node:path'
+import type { CopyOrigin } from '../../base/disk/set-aside.js'
 import { invariant } from '../../base/errors/errors.js'
 import { DataCopies, type NewCopy } from './data-copies.js'
 import { DataDirectory } from './data-directory.js'
@@ -12,8 +13,8 @@ import { type DirectoryContents, survey } from './survey.js'
 import { checkVersions } from './version-check.js'
 
 export interface InstallOptions {
-  /** Whether existing data is moved to a copy, instead of being rejected. */
-  readonly setsAside?: boolean | undefined
+  /** If set, existing data is moved to a copy with this origin, instead of being rejected. */
+  readonly setsAside?: CopyOrigin | undefined
   readonly onSetAside?: ((copy: NewCopy) => void) | undefined
   /** The etcd files in the directories, which the new data supersedes. They are only read. */
   readonly imported?: EtcdFiles | undefined
@@ -82,7 +83,7 @@ async function run<T>(
   return LockedDirectories.acquire(location, async (locked) => {
     const { identity: owner, unfinished, leftovers } = await checkInstall(location, options)
     if (owner !== undefined || unfinished === 'setting-aside') {
-      const copy = await withReason(location, () => new DataCopies(location).add())
+      const copy = await withReason(location, () => new DataCopies(location).add(options.setsAside))
       options.onSetAside?.(copy)
     }
     let directory: DataDirectory | undefined

@@ -42,7 +42,7 @@ export async function finishSwap(location: DirectoryLocation, file: RecoveryFile
   if (record?.swap === undefined) return
   const { from, isCleared } = record.swap
   if (!isCleared && (await hasMemberFiles(location))) {
-    await withReason(location, () => new DataCopies(location).add({ keepsAll: true }))
+    await withReason(location, () => new DataCopies(location).add('other'))
   }
   if (from !== undefined) {
     if (!isCleared) await file.write({ ...record, swap: { from, isCleared: true } })

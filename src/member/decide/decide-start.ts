@@ -1,6 +1,7 @@
 import { WorkCounts } from '../../api/http/index.js'
 import { isTargetUnavailable } from '../../archive/target/index.js'
 import { lazy } from '../../base/async/lazy.js'
+import type { CopyOrigin } from '../../base/disk/set-aside.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
@@ -30,6 +31,7 @@ import { logStart } from './log-start.js'
 import { bootstrapFlags } from './plan-later.js'
 import { awaitKey, mayRestore, ownOffer } from './plan-loading.js'
 import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
+import { copyOriginOf } from './start-plan.js'
 import { Waiting } from './waiting.js'
 
 /** Keeps the others from loading too, if they see more of the archive meanwhile. */
@@ -40,8 +42,8 @@ export interface Decision {
   readonly start: Start
   readonly etcd: EtcdSource | undefined
   readonly archive: FoundArchive
-  /** Whether the directory holds data that a new install must move aside. */
-  readonly setsAside: boolean
+  /** Set if the directory holds data that a new install must move aside. */
+  readonly setsAside: CopyOrigin | undefined
 }
 
 export interface DecideExtras extends InquiryExtras {
@@ -143,7 +145,8 @@ async function decideAndInstall(
     if (isAwaited && peersToAsk(facts).length > 0) await listen()
   })
   waiting.decided(start, inquiry.facts)
-  const decision = { start, etcd, archive: inquiry.archive, setsAside: state.kind === 'data' }
+  const setsAside = state.kind === 'data' ? copyOriginOf(start, inquiry.facts) : undefined
+  const decision = { start, etcd, archive: inquiry.archive, setsAside }
   const lastOffer = start.kind === 'restore' ? loadingOffer : offer()
   offer = () => lastOffer
   inquiry.close()

@@ -9,7 +9,7 @@ import { checkExposure } from './check-exposure.js'
 import type { Inquiry } from './inquiry.js'
 import { findLostIds, planStart } from './plan-start.js'
 import { directoryOf } from './read-disk.js'
-import { awaitResponses, type StartPlan, type Wait } from './start-plan.js'
+import { awaitResponses, copyOriginOf, type StartPlan, type Wait } from './start-plan.js'
 
 export const pollIntervalMs = 100
 /** Time for the others to collect this member's offer, and so to fail for the same reason. */
@@ -67,7 +67,7 @@ async function planAndRemember(startup: ConnectedStartup, inquiry: Inquiry): Pro
     for (const id of findLostIds(facts)) await markers.write('data-lost', id)
   } else if (plan.kind === 'replace' && location !== undefined) {
     // A replacement removes the old member, so this comes first.
-    await new DataCopies(location).requireRoom()
+    await new DataCopies(location).requireRoom(copyOriginOf(plan, facts))
   }
   return plan
 }

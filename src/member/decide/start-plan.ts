@@ -1,5 +1,6 @@
+import type { CopyOrigin } from '../../base/disk/set-aside.js'
 import type { Start } from '../startup.js'
-import type { PeerWithData } from './facts.js'
+import type { PeerWithData, StartFacts } from './facts.js'
 
 /** Becomes a {@link Start} once one of `peers` has added this member. */
 export interface Replacement {
@@ -34,6 +35,11 @@ export interface Rejection {
 }
 
 export type StartPlan = Start | Replacement | Wait | Rejection
+
+/** A repair is a replacement that no operator has asked for. */
+export function copyOriginOf({ kind }: StartPlan, { flags }: StartFacts): CopyOrigin {
+  return kind === 'replace' && flags.replacedMember === '' ? 'repair' : 'other'
+}
 
 export const awaitResponses: Wait = {
   kind: 'wait',

@@ -2,6 +2,7 @@ import { basename, dirname, join } from 'node:path'
 import type { Job } from '../../base/async/jobs.js'
 import { Semaphore } from '../../base/async/semaphore.js'
 import type { FileSystem } from '../../base/disk/file-system.js'
+import type { CopyOrigin } from '../../base/disk/set-aside.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { Logger } from '../../base/logging/logger.js'
@@ -137,7 +138,7 @@ export interface PartitionStorage {
    */
   reset(id: bigint): Promise<StoredReplica>
   /** Clears the mark and moves the old data to a copy. */
-  markRebuilt(id: bigint): Promise<void>
+  markRebuilt(id: bigint, origin: CopyOrigin): Promise<void>
   /** Describes what {@link salvage} would start from. */
   remains(id: bigint): Promise<Remains>
   /** The readable batches in a stopped replica's record files, in offset order. */
@@ -325,10 +326,10 @@ export class DiskStorage implements PartitionStorage {
     return this.#create(id, replica, new Records(this.filesOf(id)))
   }
 
-  async markRebuilt(id: bigint, salvagedLog?: GroupLog): Promise<void> {
+  async markRebuilt(id: bigint, origin: CopyOrigin, log?: GroupLog): Promise<void> {
     if (this.#inventory.markOf(id) !== undefined) {
       await this.#inFolder(id, async (folder) => {
-        await this.#copies.keepReplica(id, folder, salvagedLog ?? (await this.#oldLogOf(id)))
+        await this.#copies.keepReplica(id, folder, log ?? (await this.#oldLogOf(id)), origin)
       })
       this.#inventory.set(id, 'intact')
     }
@@ -367,7 +368,7 @@ export class DiskStorage implements PartitionStorage {
     const hardState = { ...initialHardState, term, commit: index }
     const replica = { isNew: false, checkpoint, hardState, entries: [] }
     const stored = await this.#create(id, replica, new Records(this.filesOf(id), records.state))
-    await this.markRebuilt(id, log)
+    await this.markRebuilt(id, 'other', log)
     return stored
   }
 
@@ -495,7 +496,7 @@ export class DiskStorage implements PartitionStorage {
       const isListed = this.#groups.has(id) || this.#inventory.replicas.has(id)
       if (!isListed && !(await this.#fileSystem.exists(folder))) return
       await setRecordsAside(this.#fileSystem, folder)
-      await this.#copies.keepReplica(id, folder, await this.#longestLogOf(id))
+      await this.#copies.keepReplica(id, folder, await this.#longestLogOf(id), 'other')
     })
   }
 

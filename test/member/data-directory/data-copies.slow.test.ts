@@ -28,9 +28,9 @@ const identity = {
   initialMembers: [],
 } as const
 
-async function setAside(location: DirectoryLocation): Promise<NewCopy> {
+async function setAside(location: DirectoryLocation, setsAside = 'repair'): Promise<NewCopy> {
   const copies: NewCopy[] = []
-  const options = { setsAside: true, onSetAside: (copy) => copies.push(copy) }
+  const options = { setsAside, onSetAside: (copy) => copies.push(copy) }
   await (await install(location, identity, options)).close()
   return copies[0]
 }
@@ -114,6 +114,34 @@ describe.each([undefined, 'wal', 'data/wal'])('with the WAL in %s', (wal) => {
     expect(await copiesIn(options.walDirectory ?? options.dataDirectory)).toEqual(['1', '4', '5'])
   })
 
+  test('a repair neither deletes nor counts on the space of any other copy', async () => {
+    const options = optionsIn('member', wal)
+    for (const origin of ['other', 'repair', 'other', 'repair', 'other', 'repair', 'other']) {
+      await fill(options, 'x'.repeat(10_000))
+      expect((await setAside(options, origin)).deleted).toEqual([])
+    }
+    await fill(options, 'x'.repeat(10_000))
+    const full = withFiles(options, { space: async () => ({ totalBytes: 1e6, freeBytes: 100 }) })
+    await new DataCopies(full).requireRoom('repair')
+    await expect(new DataCopies(full).requireRoom('other')).rejects.toThrow('no space')
+    await setAside(options)
+    expect(await copiesIn(options.dataDirectory)).toEqual(['1', '2', '3', '5', '6', '7', '8'])
+  })
+
+  test.each([
+    ['repair', undefined, true],
+    ['repair', 'other', false],
+    ['other', undefined, false],
+  ])('a move that %s begins and %s finishes can be pruned: %s', async (first, last, isMarked) => {
+    const options = optionsIn('member', wal)
+    await fill(options, 'old')
+    const failing = withFiles(options, { rename: () => Promise.reject(new Error('killed')) })
+    await expect(new DataCopies(failing).add(first)).rejects.toThrow('killed')
+    const { paths } = await new DataCopies(options).add(last)
+    for (const path of paths)
+      expect((await readdir(path)).includes('made-by-repair')).toBe(isMarked)
+  })
+
   test('data that 0.3.0 was about to delete is set aside', async () => {
     const options = optionsIn('member', wal)
     await fill(options, 'old')
@@ -129,7 +157,7 @@ describe.each([undefined, 'wal', 'data/wal'])('with the WAL in %s', (wal) => {
     await fill(options, 'x'.repeat(10_000))
     const check = (freeBytes: number) => {
       const space = async () => ({ totalBytes: 1e6, freeBytes })
-      return new DataCopies(withFiles(options, { space })).requireRoom()
+      return new DataCopies(withFiles(options, { space })).requireRoom('repair')
     }
     await check(42_000)
     await expect(check(39_000)).rejects.toThrow(/no space to keep .* 39000 free.*--replace/)
@@ -159,7 +187,7 @@ test("a running member's data is not set aside, even without its lock folder", a
   await rm(join(options.dataDirectory, 'lock'), { recursive: true })
   await expect(setAside(options).finally(() => running.close())).rejects.toThrow('is in use')
   await expectData(options, 'old')
-  const successor = await install(options, identity, { setsAside: true })
+  const successor = await install(options, identity, { setsAside: 'repair' })
   const copy = await DataDirectory.open(copyOf(options, 1)).finally(() => successor.close())
   await copy.close()
 })

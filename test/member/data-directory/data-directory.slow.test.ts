@@ -193,7 +193,7 @@ describe('a separate log directory', () => {
     const again = await open({ walDirectory })
     expect(await readdir(join(again.storage.directory, 'log'))).toEqual(['something'])
     await again.close()
-    await make({ walDirectory, setsAside: true })
+    await make({ walDirectory, setsAside: 'other' })
     expect(await readdir(join(walDirectory, 'log'))).toEqual([])
   })
 

@@ -159,7 +159,7 @@ const installs = [
   {
     name: 'a replacement',
     prepare: (volume) => volume.load('old'),
-    run: (volume) => create(volume, { setsAside: true }),
+    run: (volume) => create(volume, { setsAside: 'other' }),
     states: ['old', 'empty'],
     files: setAside,
   },
@@ -272,9 +272,9 @@ describe.each([undefined, '/wal', '/data/wal'])('with WAL directory %s', (wal) =
     const volume = new Volume(wal)
     await volume.write('/data/data-lost-0000000000000002')
     await create(volume)
-    await create(volume, { setsAside: true })
+    await create(volume, { setsAside: 'other' })
     expect(volume.files.has('/data/data-lost-0000000000000002')).toBe(true)
-    await volume.load('newest', { setsAside: true })
+    await volume.load('newest', { setsAside: 'other' })
     expect(volume.files.has('/data/data-lost-0000000000000002')).toBe(false)
   })
 })
@@ -314,7 +314,7 @@ describe.each([undefined, '/wal', '/data/wal', '/data/member/wal'])(
       await expect(failing).rejects.toThrow('bad')
       expect(etcdStartOn(volume.files, '/data')).toBe('serves')
       await volume.import('old')
-      await create(volume, { setsAside: true })
+      await create(volume, { setsAside: 'other' })
       expect(etcdStartOn(volume.files, '/data')).toBe('exits')
     })
   },

@@ -188,7 +188,7 @@ export class SimulatedBrokers {
       initialMembers,
     } as const
     const location = { disk, dataDirectory, walDirectory: undefined, engine: identity.engine }
-    if ((await checkInstall(location, { setsAside: true })).identity) return
+    if ((await checkInstall(location, { setsAside: 'other' })).identity) return
     const directory = await install(location, identity)
     await directory.close()
   }

@@ -1,9 +1,10 @@
 import { join } from 'node:path'
 import { type FileSystem, replaceFile } from '../../../base/disk/file-system.js'
 import {
+  beginCopy,
+  type CopyOrigin,
   completeCopy,
   incompleteCopyName,
-  makeCopyFolder,
   setAsideFolderName,
 } from '../../../base/disk/set-aside.js'
 import { toHexId } from '../../../base/ids.js'
@@ -38,7 +39,12 @@ export class KeptCopies {
    * Moves the set-aside files out of a replica's folder. Together with `log`, they form a copy that
    * can be salvaged in the folder of any replica. Makes no copy if there are no records.
    */
-  async keepReplica(id: bigint, folder: string, log: GroupLog | undefined): Promise<void> {
+  async keepReplica(
+    id: bigint,
+    folder: string,
+    log: GroupLog | undefined,
+    origin: CopyOrigin,
+  ): Promise<void> {
     const fileSystem = this.#fileSystem
     const copies = this.#copiesOf(toHexId(id))
     const copy = join(copies, incompleteCopyName)
@@ -47,7 +53,7 @@ export class KeptCopies {
     const hasEntries = log?.entries.some(({ kind, data }) => kind === 'normal' && data.length > 0)
     const isNeeded = records.length > 0 || hasEntries || (await fileSystem.exists(copy))
     if (isNeeded) {
-      await makeCopyFolder(fileSystem, this.#root, copy)
+      await beginCopy(fileSystem, this.#root, copy, origin)
       const remains = join(copy, remainsName)
       // After an interruption, the first log is the one that belongs to the files.
       if (!(await fileSystem.exists(remains))) {
@@ -66,7 +72,7 @@ export class KeptCopies {
   async keepLog(folder: string, names: readonly string[]): Promise<void> {
     if (names.length === 0) return
     const copies = this.#copiesOf('log')
-    await makeCopyFolder(this.#fileSystem, this.#root, join(copies, incompleteCopyName))
+    await beginCopy(this.#fileSystem, this.#root, join(copies, incompleteCopyName), 'repair')
     await this.#complete(copies, folder, names)
   }
 

@@ -343,7 +343,9 @@ export class Rebuild {
     }
     await replica.sync()
     if (this.#hasNewDamage) return false
-    await storage.markRebuilt(groupId)
+    // No other replica has the records that an accepted loss or a recovery has abandoned.
+    const isRepair = historyOf(this.#remains.term) === historyOf(term)
+    await storage.markRebuilt(groupId, isRepair ? 'repair' : 'other')
     if (this.#hasNewDamage) await storage.markDamaged(groupId, this.#options.damage)
     if (this.#hasNewDamage) return false
     replica.rebuilt()

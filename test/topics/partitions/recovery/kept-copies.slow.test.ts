@@ -37,7 +37,7 @@ async function rebuild(stored: StoredPartitions): Promise<void> {
   const { storage, clock } = stored
   await clock.complete(storage.markDamaged(group.id, { file: 'f', reason: 'suspected' }))
   await clock.complete(storage.reset(group.id))
-  await clock.complete(storage.markRebuilt(group.id))
+  await clock.complete(storage.markRebuilt(group.id, 'repair'))
 }
 
 test('a rebuild keeps the old records, including those that were only in the log', async () => {
@@ -73,6 +73,22 @@ test('repeated rebuilds keep the oldest copy and the two newest, but no empty on
   expect(await copyNames(stored)).toEqual(['1', '4', '5'])
   await stored.clock.complete(stored.storage.remove(group.id, 'deleted'))
   expect(stored.disk.filesUnder(copies)).toEqual([])
+})
+
+test('rebuilds keep the copies of removals and of accepted losses', async () => {
+  const stored = await StoredPartitions.filled()
+  const { storage, clock } = stored
+  const remove = () => clock.complete(storage.remove(group.id, 'unexplained'))
+  const salvage = async () => {
+    await clock.complete(storage.markDamaged(group.id, { file: 'f', reason: 'suspected' }))
+    await stored.salvage()
+  }
+  for (const step of [rebuild, remove, salvage, rebuild, rebuild, rebuild]) {
+    await step(stored)
+    await stored.open()
+    await stored.append(1)
+  }
+  expect(await copyNames(stored)).toEqual(['1', '2', '3', '5', '6'])
 })
 
 test('a power loss at any moment of an unexplained removal loses no record', async () => {
