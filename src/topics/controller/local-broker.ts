@@ -37,7 +37,8 @@ import type { RecoverySources } from './recovery/sources.js'
 import { startCleaner } from './retention.js'
 import { ArchiveFlush, type RecordArchive } from './routing/archive-flush.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
-import { needsConfirmation, readAsLeader } from './routing/leader-reads.js'
+import { confirmCurrent, describeLogEnd } from './routing/confirm-current.js'
+import { readAsLeader } from './routing/leader-reads.js'
 import { indexesOf, waitAsLeader } from './routing/record-waits.js'
 
 /** Transports to the other members. */
@@ -241,7 +242,7 @@ export class LocalBroker {
   ): Promise<Buffer> {
     const { groups } = this
     // As for a read, a backup has every append that was acknowledged before it.
-    if (needsConfirmation(groups, groupId)) await groups.confirmLeadership(groupId, { signal })
+    await confirmCurrent(this, this.#context.clock, groupId, signal)
     const page = await groups.exportRecords(groupId, request)
     return ExportRecordsResponse.encode(ExportRecordsResponse.create(page))
   }
@@ -272,6 +273,7 @@ export class LocalBroker {
     }
     if (read !== undefined) {
       const { roomBytes = 0 } = request
+      await confirmCurrent(this, this.#context.clock, groupId, signal)
       const found = await readAsLeader(groups, { groupId, read, roomBytes }, signal)
       // Access may have ended while the read waited.
       confirmAccess(auth, { ...request, admission: whileRunning(admission) })
@@ -283,6 +285,7 @@ export class LocalBroker {
     }
     if (request.exportRecords !== undefined)
       return this.#export(groupId, request.exportRecords, signal)
+    if (request.logEnd !== undefined) return describeLogEnd(groups, groupId)
     if (request.quorum !== undefined) {
       return DescribeQuorumResponse.encode(this.#quorumOf(request.quorum.topicId))
     }

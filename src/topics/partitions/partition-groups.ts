@@ -32,7 +32,7 @@ import { maxTransfers } from './replica/catch-up.js'
 import { Replica } from './replica/replica.js'
 import type { AppendOptions, ReadOptions } from './replica/replica-options.js'
 import type { Takeover } from './replica/takeover.js'
-import type { ConditionListener, PartitionStatus } from './status.js'
+import type { ConditionListener, LogEnd, PartitionStatus } from './status.js'
 import {
   DiskStorage,
   MemoryStorage,
@@ -240,6 +240,11 @@ export class PartitionGroups {
   status(id: bigint): PartitionStatus | undefined {
     const status = this.#replicas.get(id)?.status()
     return this.#rebuilds.get(id)?.status(status) ?? status
+  }
+
+  /** Undefined without a healthy replica. Works with a full disk. */
+  logEnd(id: bigint): LogEnd | undefined {
+    return this.#rebuilds.has(id) ? undefined : this.#replicas.get(id)?.logEnd()
   }
 
   /**

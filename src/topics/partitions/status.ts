@@ -1,4 +1,4 @@
-import type { MemberId, Role } from '../../consensus/raft/index.js'
+import type { Configuration, LogPosition, MemberId, Role } from '../../consensus/raft/index.js'
 import type { ReplicaDamage } from './damage.js'
 
 /**
@@ -13,6 +13,13 @@ export type ConditionListener = (
   condition: ReplicaCondition,
   damage: ReplicaDamage,
 ) => void
+
+export interface LogEnd {
+  readonly last: LogPosition
+  readonly configuration: Configuration
+  /** Whether reads see every record in the log that may have been acknowledged, unless a later leader has a newer log. */
+  readonly isApplied: boolean
+}
 
 export interface PartitionStatus {
   readonly role: Role

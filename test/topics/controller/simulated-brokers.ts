@@ -250,6 +250,7 @@ function asObject(groups: PartitionGroups): PartitionGroups {
     list: () => groups.list(),
     has: (...args) => groups.has(...args),
     status: (...args) => groups.status(...args),
+    logEnd: (...args) => groups.logEnd(...args),
     append: (...args) => groups.append(...args),
     read: (...args) => groups.read(...args),
     exportRecords: (...args) => groups.exportRecords(...args),

@@ -58,6 +58,8 @@ interface CalledPartition extends PartitionName {
 interface RoutingOptions extends AdmittedOptions {
   /** Fail with `partition-leaderless` unless the leader that this member knows takes the request. */
   readonly skipsLeaderWait?: boolean
+  /** Whether the request may go to any replica, which rejects it unless it is current. */
+  readonly isRead?: boolean
 }
 
 interface PartitionCallsParts {
@@ -132,6 +134,7 @@ export class PartitionCalls {
     const { topic } = request
     let { admission } = options
     const called = calledBy(request)
+    const routing = { ...options, isRead: true }
     const askLeader: AskLeader = (attempt, waitMs) => {
       const ask = (leader: bigint, groupId: bigint, signal: CancelSignal) => {
         const send: SendRead = async (read, roomBytes) => {
@@ -142,10 +145,7 @@ export class PartitionCalls {
         }
         return attempt(send)
       }
-      if (!this.#mayBeReplaced(called)) return this.#askLeader(called, options, ask, waitMs)
-      // A full disk can also keep this member from learning of its successor. Then this fails.
-      const refreshed = this.#parts.refresh(topic, options)
-      return refreshed.then(() => this.#askLeader(called, options, ask, waitMs))
+      return this.#askLeader(called, routing, ask, waitMs)
     }
     return new BudgetedReads(this.#parts.memory, askLeader, request, options)
   }
@@ -162,7 +162,7 @@ export class PartitionCalls {
     try {
       const response = await this.#askLeader(
         { topic, topicId, partition },
-        options,
+        { ...options, isRead: true },
         (leader, groupId, signal) =>
           broker.ask(
             leader,
@@ -198,9 +198,11 @@ export class PartitionCalls {
       },
     }
     return withDeadline(deadline, async (source) => {
-      for (;;) {
+      for (let attempt = 0; ; attempt++) {
         const groupId = await this.#groupOf(name, { ...options, signal: source })
-        const leader = this.#leaderOf(name, groupId)
+        const other =
+          options.isRead && attempt > 0 ? this.#replicaToTry(groupId, attempt) : undefined
+        const leader = other ?? this.#leaderOf(name, groupId)
         if (leader !== 0n && broker.reaches(leader)) {
           try {
             return await ask(leader, groupId, source)
@@ -217,14 +219,10 @@ export class PartitionCalls {
     })
   }
 
-  /** Whether this member is the recorded leader, but has left its group for lack of space. */
-  #mayBeReplaced({ topic, partition }: PartitionName): boolean {
-    const { groups, metadata, memberId } = this.#parts.broker
-    const topicId = metadata.topics.get(topic)?.id
-    if (topicId === undefined || metadata.leaderOf(topic, partition)?.leaderId !== memberId)
-      return false
-    const status = groups.status(groupIdOf(topicId, partition))
-    return status?.isRetired === true && status.replicas.length > 1
+  /** A member with a full disk may never learn of a new leader, so it tries the replicas in turn with the recorded one. */
+  #replicaToTry(groupId: bigint, attempt: number): bigint | undefined {
+    const status = this.#parts.broker.groups.status(groupId)
+    return status?.isRetired ? status.replicas[attempt % (status.replicas.length + 1)] : undefined
   }
 
   /** A connected local replica is more current than the metadata. */

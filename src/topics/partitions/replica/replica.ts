@@ -4,7 +4,7 @@ import { ReadyLoop } from '../../../consensus/driver/ready-loop.js'
 import { defaultRaftLimits, type MemberId, noMember, Raft } from '../../../consensus/raft/index.js'
 import { RecordAges } from '../records/record-ages.js'
 import { Integrity } from '../recovery/integrity.js'
-import type { PartitionStatus } from '../status.js'
+import type { LogEnd, PartitionStatus } from '../status.js'
 import { PendingAppends } from './appends.js'
 import { Campaigns } from './campaigns.js'
 import { RecordSender } from './catch-up.js'
@@ -178,6 +178,23 @@ export class Replica {
       isRetired,
       condition: 'healthy',
     }
+  }
+
+  /** Undefined if the log may lack entries that this member has acknowledged, as while it is rebuilt or joins. */
+  logEnd(): LogEnd | undefined {
+    const raft = this.#raft
+    const { configuration } = raft
+    if (!this.#integrity.isHealthy || configuration.voters.length === 0) return undefined
+    const { role, term, lastIndex } = raft.status()
+    const { index } = this.state.applied
+    const pending = raft.entriesAfter(index)
+    // A leader acknowledges its own entries only as it applies them.
+    const isApplied =
+      index + pending.length === lastIndex &&
+      pending.every(
+        (entry) => entry.data.length === 0 || (role === 'leader' && entry.term === term),
+      )
+    return { last: { index: lastIndex, term: raft.lastTerm }, configuration, isApplied }
   }
 
   tick(nowMs: number): void {

@@ -94,11 +94,16 @@ test('an append that times out on the disk has an unknown outcome', async () => 
   await expect(topic.append('one')).rejects.toThrow('may or may not have been appended')
 })
 
-/** Fills member 1's disk and waits for its partitions to detect it. */
-async function fillDisk(topic: SimulatedTopic, directory = partitionsDirectory): Promise<void> {
+function fill(topic: SimulatedTopic, directory: string, ids: bigint[]): void {
   const full = Object.assign(new Error('full'), { code: 'ENOSPC' })
-  topic.disk(1n).failure = (operation, path) =>
-    operation === 'write' && path.startsWith(directory) ? full : undefined
+  for (const id of ids)
+    topic.disk(id).failure = (operation, path) =>
+      operation === 'write' && path.startsWith(directory) ? full : undefined
+}
+
+/** Fills the disks and waits for their partitions to detect it. */
+async function fillDisk(topic: SimulatedTopic, directory = partitionsDirectory, ids = [1n]) {
+  fill(topic, directory, ids)
   await topic.append('two', 1n, { producerId: 1n }).catch(() => {})
   await topic.clock.advance(5_000)
 }
@@ -110,12 +115,44 @@ test('a member with a full disk routes to the new leaders', async () => {
   expect(await topic.read()).toEqual(['two'])
 })
 
-test('a former leader that cannot store the change of leader serves no reads', async () => {
+test('a former leader that cannot store the change of leader reads from the new one', async () => {
   const topic = await SimulatedTopic.withReplicas(3)
   await fillDisk(topic, '')
   await topic.append('two', 2n, { producerId: 1n })
-  expect(await topic.read(2n)).toEqual(['two'])
-  await expect(topic.read(1n)).rejects.toMatchObject({ code: 'no-leader' })
+  expect([await topic.read(1n), await topic.read(2n)]).toEqual([['two'], ['two']])
+})
+
+test('a full leader misses no record of a successor that is not recorded yet', async () => {
+  const topic = await SimulatedTopic.withReplicas(3, (groups) => ({
+    ...groups,
+    onLeaderChange: (listener) =>
+      groups.onLeaderChange((id, leaderId, term) => {
+        if (leaderId === 1n) listener(id, leaderId, term)
+      }),
+  }))
+  await fillDisk(topic)
+  await topic.append('three', 2n)
+  expect(await topic.read(1n)).toContain('three')
+})
+
+test('records are readable while every disk is full, but only with a quorum', async () => {
+  const topic = await SimulatedTopic.withReplicas(3)
+  await topic.append('one')
+  await fillDisk(topic, partitionsDirectory, [1n, 2n, 3n])
+  for (const id of [1n, 2n, 3n]) expect(await topic.read(id)).toEqual(['one'])
+  topic.crash(3n, false)
+  expect(await topic.read(1n)).toEqual(['one'])
+  topic.crash(2n, false)
+  await expect(topic.read(1n)).rejects.toMatchObject({ code: 'partition-leaderless' })
+})
+
+test('a full follower serves no read without the records that it has yet to apply', async () => {
+  const topic = await SimulatedTopic.withReplicas(3)
+  fill(topic, partitionsDirectory, [2n])
+  await topic.append('one')
+  topic.crash(1n, false)
+  expect(topic.status(2n)).toMatchObject({ isRetired: true, endOffset: 0 })
+  await expect(topic.read(2n)).rejects.toMatchObject({ code: 'partition-leaderless' })
 })
 
 test('the only replica can be read when its disk is full', async () => {

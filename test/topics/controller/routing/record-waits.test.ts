@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { pause } from '../../../../src/base/time/clock.js'
-import { waitForRecords } from '../../../../src/topics/controller/routing/record-waits.js'
+import {
+  waitAsLeader,
+  waitForRecords,
+} from '../../../../src/topics/controller/routing/record-waits.js'
 import { WaitResponse } from '../../../../src/wire/index.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 
@@ -69,3 +72,19 @@ describe('Wait', () => {
     expect(ready).toEqual([])
   })
 })
+
+test.each([
+  [[1n, 2n, 3n], [0]],
+  [[1n], []],
+])(
+  'with a full disk and the replicas %s, a wait makes the client read %j',
+  async (replicas, ready) => {
+    const clock = new FakeClock()
+    const status = () => ({ role: 'follower', isRetired: true, endOffset: 5, replicas })
+    const groups = { status, read: (_id, _offset, _limits, { waitMs }) => pause(clock, waitMs) }
+    const wait = { partitions: [{ topicId: 7, partition: 0, offset: 5 }], waitMs: 1000 }
+    const waiting = waitAsLeader(groups, clock, wait, new AbortController().signal)
+    await clock.advance(1000)
+    expect(await waiting).toEqual(ready)
+  },
+)

@@ -316,6 +316,9 @@ test('a replica that missed an accepted loss gives up its own records', async ()
   await restart(2n)
   await members.clock.until(() => conditionOf(2n) !== 'healthy')
   await expectHealed()
+  const copy = members.disk(2n).filesUnder(`${root}/set-aside`).join()
+  expect(copy).toContain('log.aside')
+  expect(copy).not.toContain('made-by-repair')
 })
 
 test('a replica can be removed during its rebuild', async () => {
