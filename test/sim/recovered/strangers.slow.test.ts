@@ -83,6 +83,10 @@ test('recover asks for the timeline of a shared backup', async () => {
   await put(cluster, 'a', 'owner', 'a')
   await cluster.advance(settleMs)
   await cluster.stop('a')
+  // Both begin an archive only if neither has seen the other's.
+  const { objects } = cluster.bucket
+  const first = new Map(objects)
+  objects.clear()
   const other = cluster.machine('z')
   const ownerAfterStart = async (...flags: string[]) => {
     other.start([...aloneFlags('z'), ...flags])
@@ -91,6 +95,8 @@ test('recover asks for the timeline of a shared backup', async () => {
     return kvs.map(({ value }) => String(value)).join()
   }
   expect(await ownerAfterStart('--restore-if-empty=false')).toBe('')
+  await cluster.advance(settleMs)
+  for (const [name, bytes] of first) objects.set(name, bytes)
   await put(cluster, 'z', 'owner', 'z')
   await cluster.advance(settleMs)
   cluster.wipeDisk('z')
