@@ -21,17 +21,14 @@ export class SecretScreen {
   readonly #isRequested: boolean
   #hasMasked = false
 
-  /**
-   * @param isDataSource Whether the output exists to deliver values, so that only `--mask-secrets` masks it.
-   * @throws MetastoreError `configuration-invalid`
-   */
-  constructor(flags: SecretFlags, { stderr }: CommandProcess, isDataSource = false) {
+  /** @throws MetastoreError `configuration-invalid` */
+  constructor(flags: SecretFlags, { stderr }: CommandProcess) {
     this.#isRequested = flags['mask-secrets']
     if (this.#isRequested && flags['show-secrets']) {
       throw configurationError('choose either --mask-secrets or --show-secrets')
     }
     this.#stderr = stderr
-    this.#isActive = this.#isRequested || !(isDataSource || flags['show-secrets'])
+    this.#isActive = !flags['show-secrets']
   }
 
   mask(change: CopyChange): Change {

@@ -41,8 +41,7 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
-  // Scripts read previous values from the JSON.
-  const secrets = new SecretScreen(command.flags, process, isJson)
+  const secrets = new SecretScreen(command.flags, process)
   return withStore(command, process, async (store) => {
     let [printed, lastRevision, currentRevision] = [0, 0, 0]
     for await (const { header, events, infos } of pagesOf(store, request, limit)) {

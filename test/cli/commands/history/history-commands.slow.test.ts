@@ -273,8 +273,9 @@ test('by default, JSON has the real value or none', async () => {
   const [plain, secret] = ['pg://db', 'pg://app:hush@db']
   await run(`put a/url ${plain}`)
   await run(`put a/url ${secret}`)
-  const shown = '{"key":"a/url","value":"pg://db"'
+  const shown = '"key":"a/url","value":"pg://db"'
   for (const words of [
+    'history a/url',
     'diff a/ --since 7',
     'undo 8 --dry-run',
     'import - --prefix a/ --dry-run',
@@ -283,11 +284,12 @@ test('by default, JSON has the real value or none', async () => {
     const { out, err } = await run(`${words} --json`, { read: () => `url=${plain}` })
     expect(out).toContain(shown)
     expect(out.match(/"masked"/g)).toHaveLength(1)
-    expect(out).toContain('{"key":"a/url","masked":true')
+    expect(out).toContain('"key":"a/url","masked":true')
     expect(out).not.toMatch(/hush|\*/)
     expect(err.match(/--show-secrets/g)).toHaveLength(1)
   }
-  expect((await json('history a/url')).map(({ value }) => value)).toEqual([plain, secret, plain])
+  const versions = await json('history a/url --show-secrets')
+  expect(versions.map(({ value }) => value)).toEqual([plain, secret, plain])
   await run('undo 9 --yes')
   expect((await run('get a/url')).out).toBe(secret)
 })
