@@ -357,7 +357,7 @@ test('users and roles created in the web UI can log in', async () => {
   await confirm('Grant all keys')
   await dialog.getByRole('button', { name: 'Remove all keys' }).click()
   await confirm('Remove permission')
-  await hear('Removed all keys.')
+  await hear('Access remains: its users keep read access to a/… through role readers.')
   await done()
   for (const [name, role] of [
     ['ann', 'readers'],
@@ -485,4 +485,50 @@ test('top ranks prefixes and clients for root, as text', async () => {
   await prefixes.getByRole('link', { name: '/registry/pods/a' }).waitFor()
   const ancestors = page.getByRole('navigation', { name: 'Prefix' }).getByRole('link')
   expect(await ancestors.allTextContents()).toEqual(['All keys', '/registry/', 'pods/'])
+})
+
+test('a revocation in the web UI names the access that remains', async () => {
+  await using served = await serveKeys({})
+  const { store } = served.member
+  await turnOnAuth(store)
+  for (const [role, key] of [
+    ['team', 'a1'],
+    ['spare', 'a2'],
+    ['next', 'b'],
+  ]) {
+    await store.auth.change({ roleAdd: { name: role } })
+    await grant(store, role, key)
+    await store.auth.change({ userGrantRole: { user: 'ann', role } })
+  }
+  await using visitor = await visit(browser, `${served.url}/#/users`)
+  const { page } = visitor
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  const question = page.getByRole('dialog', { name: /\?$/ })
+  const hear = (text: string) => page.getByRole('status').getByText(text).waitFor()
+  const remains = 'Access remains: ann keeps read/write access to a… through role a.'
+  await page.getByLabel('User', { exact: true }).fill('root')
+  await page.getByLabel('Password').fill('secret')
+  await page.keyboard.press('Enter')
+  await press('Edit user ann')
+  for (const [name, outcome] of [
+    ['team', remains],
+    ['next', 'Revoked role next from ann.'],
+  ]) {
+    await page.getByRole('checkbox', { name }).click()
+    await press('Revoke role')
+    await hear(outcome)
+  }
+  await press('Done')
+  await press('Edit role spare')
+  await press('Delete role')
+  expect(await question.textContent()).toContain(remains)
+  await page.keyboard.press('Escape')
+  await press('Remove a2')
+  await press('Remove permission')
+  await hear(remains)
+  await press('Done')
+  await press('Edit role a')
+  await press('Remove a…')
+  await press('Remove permission')
+  await hear('Removed a….')
 })

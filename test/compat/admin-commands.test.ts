@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { connect } from '../../src/client.js'
@@ -79,6 +80,38 @@ describe.each([
     expect(await json('compact 2')).toEqual({ changed: false })
     expect(await json('compact now --yes')).toEqual({ changed: true, revision: 4 })
     expect((await run('get shop/port --rev 3')).err).toContain('compacted')
+  })
+
+  test('the commands that `user remove` prints remove the access that remains', async () => {
+    await using folder = await temporaryFolder('admin')
+    await using server = await start({ dataDirectory: folder.path, spec: await specOf('a') })
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+    const run = (line) => runLine(line, env)
+    const shell = (lines: string[]) =>
+      execFileSync('sh', ['-ec', lines.join('\n')], { env: { ...env, PATH: process.env.PATH } })
+    await run('user add u --cert-only --write a/ --write a/b/ --read b/')
+    shell(
+      [
+        `role add "it's"`,
+        `role grant-permission "it's" readwrite a/m z`,
+        `user grant-role u "it's"`,
+        'role grant-permission user:u readwrite a/key',
+        'role grant-permission user:u write a/c/ --prefix',
+        'role grant-permission user:u readwrite --from-key -- -x',
+        'role grant-permission user:u readwrite 0 a/1',
+        'role grant-permission user:u readwrite a a/',
+      ].map((words) => `etcdctl ${words}`),
+    )
+    const { code, out, err } = await run('user remove u --write a/')
+    expect([code, out]).toEqual([1, ''])
+    expect(err).toContain(`write from "a/m" to "z" through role "it's"`)
+    const commands = [...err.matchAll(/run: (.*)/g)].map(([, command]) => command)
+    shell(commands.slice(0, -1))
+    expect((await run(commands.at(-1).replace('metastore ', ''))).code).toBe(0)
+    expect(JSON.parse((await run('user list --json')).out)[0].permissions).toEqual([
+      { access: 'write', key: 'a', rangeEnd: 'a/' },
+      { access: 'read', prefix: 'b/' },
+    ])
   })
 
   test('a member is added, promoted and removed by name', async () => {

@@ -11,10 +11,19 @@ export function printedCommand(
   flags: readonly string[],
   endpoints: string | undefined,
 ): string {
+  return `metastore ${name} ${printedArguments(operands, flags, endpoints)}`
+}
+
+/** The part of a {@link printedCommand} that follows its name. It suits etcdctl too. */
+export function printedArguments(
+  operands: readonly string[],
+  flags: readonly string[],
+  endpoints: string | undefined,
+): string {
   const options = endpoints === undefined ? flags : [...flags, '--endpoints', endpoints]
   const hasDash = operands.some((each) => each.startsWith('-'))
   const words = hasDash ? [...options, '--', ...operands] : [...operands, ...options]
-  return `metastore ${name} ${words.map(shellWord).join(' ')}`
+  return words.map(shellWord).join(' ')
 }
 
 /** Returns the flags that a printed command needs to select this key or prefix. */

@@ -87,7 +87,8 @@ const user = {
       summary: 'Remove a user, or with --read or --write only that access',
       details:
         'Removing a user revokes the leases that it took, which deletes their keys. That also works ' +
-        'after an interruption or `etcdctl user delete`.',
+        'after an interruption or `etcdctl user delete`. With --read or --write, it exits with 1 if ' +
+        'another grant still gives that access to any of the keys.',
       operands: [userName],
       flags: [
         repeatable(flag('--read <prefix>', 'Revoke what add --read gave; repeatable')),

@@ -11,13 +11,14 @@ export function RoleDialog({
   onChanged,
   onClose,
 }: ChangingProps & { readonly role: Role }) {
-  const { change, said } = useChange(onChanged)
+  const { change, revoke, said } = useChange(onChanged)
   const remove = (permission: Permission) => {
     const range = { key: toBase64(permission.key), range_end: toBase64(permission.end) }
     const keys = describeKeys(permission)
-    return change('role/revoke', { role: name, ...range }, `Removed ${keys}.`, {
+    const revocation = { role: name, permission }
+    return revoke('role/revoke', { role: name, ...range }, revocation, `Removed ${keys}.`, {
       title: `Remove a permission from ${name}?`,
-      consequence: `The role will no longer give its users access to ${keys}`,
+      consequence: `Its users lose the access that only the permission for ${keys} gives them.`,
       action: 'Remove permission',
     })
   }
@@ -57,9 +58,10 @@ export function RoleDialog({
       <DialogEnd
         title="Delete role"
         run={() =>
-          change('role/delete', { role: name }, `Deleted ${name}.`, {
+          revoke('role/delete', { role: name }, { role: name }, `Deleted ${name}.`, {
             title: `Delete role ${name}?`,
-            consequence: 'Users with this role lose its permissions. This cannot be undone.',
+            consequence:
+              'Users with this role lose the access that only it gives them. This cannot be undone.',
             action: 'Delete role',
           })
         }

@@ -6,7 +6,8 @@ import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
 import { countLeasesOf, revokeLeasesOf } from '../leases/lease-store.js'
-import { checkUserName, type User } from './user-store.js'
+import { describeRemaining, type Revocation } from './revocation.js'
+import { checkUserName, readAccess, type User } from './user-store.js'
 
 export interface ChangingProps {
   /** Called after a change on the server. */
@@ -52,12 +53,29 @@ export function useChange(onChanged: () => void) {
       pending.delete(id)
     }
   }
+  /** Like `change`, but the question and the outcome name any access that remains. */
+  const revoke = async (
+    path: string,
+    request: Record<string, unknown>,
+    revocation: Revocation,
+    done: string,
+    question: Question,
+  ): Promise<boolean> => {
+    let remaining: string | undefined
+    // This reads first, because an administrator may be revoking its own role.
+    const isMade = await change(path, request, '', async () => {
+      remaining = describeRemaining(await readAccess(server), revocation)
+      return { ...question, consequence: `${question.consequence} ${remaining ?? ''}`.trim() }
+    })
+    if (isMade) setOutcome({ text: remaining ?? done, failed: remaining !== undefined })
+    return isMade
+  }
   const said = (
     <p role="status" class={outcome?.failed ? 'failure' : 'quiet'}>
       {outcome?.text}
     </p>
   )
-  return { change, said }
+  return { change, revoke, said }
 }
 
 interface UserDialogProps extends ChangingProps {
@@ -72,7 +90,7 @@ export function UserDialog({
   onChanged,
   onClose,
 }: UserDialogProps) {
-  const { change, said } = useChange(onChanged)
+  const { change, revoke, said } = useChange(onChanged)
   const [password, setPassword] = useState('')
   const grantRoot = {
     title: `Grant role root to ${name}?`,
@@ -87,11 +105,17 @@ export function UserDialog({
           `Granted role ${role} to ${name}.`,
           role === 'root' ? grantRoot : undefined,
         )
-      : change('user/revoke', { name, role }, `Revoked role ${role} from ${name}.`, {
-          title: `Revoke role ${role} from ${name}?`,
-          consequence: `Clients that log in as ${name} lose the role's permissions immediately.`,
-          action: 'Revoke role',
-        })
+      : revoke(
+          'user/revoke',
+          { name, role },
+          { role, user: name },
+          `Revoked role ${role} from ${name}.`,
+          {
+            title: `Revoke role ${role} from ${name}?`,
+            consequence: `Clients that log in as ${name} immediately lose the access that only this role gives them.`,
+            action: 'Revoke role',
+          },
+        )
   return (
     <Dialog title={`User ${name}`} onClose={onClose}>
       <fieldset>

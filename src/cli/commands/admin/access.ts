@@ -13,6 +13,10 @@ interface AccessFlags {
   readonly write: readonly string[]
 }
 
+export function ownRole(user: string): string {
+  return `user:${user}`
+}
+
 /** Writing includes reading, which transactions, locks and elections need. */
 export function permissionsOf({ read, write }: AccessFlags): Permission[] {
   return [...new Set([...read, ...write])].map((prefix) => ({
@@ -51,7 +55,7 @@ const accessNames: Readonly<Record<number, string>> = {
 }
 
 /** Returns undefined for a single key or an arbitrary range, which etcdctl can grant. */
-function prefixOf({ key, rangeEnd }: Permission): Buffer | undefined {
+export function prefixOf({ key, rangeEnd }: Permission): Buffer | undefined {
   if (`${key}` === '\0' && `${rangeEnd}` === '\0') return Buffer.alloc(0)
   return prefixRange(toByteString(key)).rangeEnd.equals(rangeEnd) ? key : undefined
 }

@@ -16,11 +16,13 @@ import {
   checkPrefixes,
   describePermission,
   hasSameKeys,
+  ownRole,
   permissionJson,
   permissionsOf,
 } from './access.js'
 import { grantRootRole, isAuthEnabled, root } from './auth-command.js'
 import { ignoring } from './ignoring.js'
+import { describeGrants, keptGrants, type RolePermissions, removalAdvice } from './kept-grants.js'
 import { readNewPassword } from './new-password.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
 import { countLeases, revokeLeases } from './user-leases.js'
@@ -91,13 +93,16 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
     }
     if (name === root || flags.admin) await grantRootRole(store, name)
     await grant(store, name, wanted, kept)
-    if (!(await isAuthEnabled(store))) {
-      const warning = 'warning: every client has full access until you run `metastore auth enable`'
-      printProblem(process.stderr, warning)
-    }
+    await warnIfOpen(store, process)
     const line = `${created ? 'Created' : 'Updated'} user ${quote(name)}${access}`
     await printResult([line], fields, command, process)
   })
+}
+
+async function warnIfOpen(store: RemoteStore, process: CommandProcess): Promise<void> {
+  if (await isAuthEnabled(store)) return
+  const warning = 'warning: every client has full access until you run `metastore auth enable`'
+  printProblem(process.stderr, warning)
 }
 
 /** A certificate outlives its user. etcd does not remember removed names. */
@@ -218,7 +223,7 @@ async function ownName(store: RemoteStore): Promise<string | undefined> {
   return (await store.call(AdminService.whoAmI, {}, asRead).catch(ignoring('unimplemented')))?.user
 }
 
-/** Revokes what it can before it reports a permission that the user does not have. */
+/** Revokes what it can before it reports access that remains, or that the user did not have. */
 async function revoke(
   store: RemoteStore,
   held: readonly Permission[],
@@ -236,19 +241,48 @@ async function revoke(
     if (!isHeld(each)) return [narrow]
     return isHeld(narrow) && !hasSameKeys(each, narrow) ? [each, narrow] : [each]
   })
-  for (const { key, rangeEnd } of isDryRun ? [] : revoked.filter(isHeld)) {
+  const removed = revoked.filter(isHeld)
+  for (const { key, rangeEnd } of isDryRun ? [] : removed) {
     await store.call(AuthService.roleRevokePermission, { role: ownRole(name), key, rangeEnd })
   }
+  const roles = await readRolesWithout(store, name, isDryRun ? removed : [])
+  const kept = keptGrants(revoked, roles)
   const missing = revoked.filter((each) => !isHeld(each))
+  const role = `role ${quote(ownRole(name))}`
+  const problems: string[] = []
   if (missing.length > 0) {
-    throw new Error(
-      `role ${quote(ownRole(name))} does not grant ${describe(missing)}; see \`metastore user list\``,
-    )
+    problems.push(`${role} does not grant ${describe(missing)}; see \`metastore user list\``)
+  }
+  if (kept.length > 0) {
+    const [has, loses] = isDryRun ? ['would still have', 'would lose'] : ['still has', 'has lost']
+    const change = removed.length > 0 ? `, although ${role} ${loses} ${describe(removed)}` : ''
+    problems.push(`user ${quote(name)} ${has} some or all of that access${change}`)
+    problems.push(...removalAdvice(name, kept, command.flags.endpoints[0]))
+  }
+  if (problems.length > 0) throw new Error(problems.join('\n'))
+  const reading = revoked.map((each) => ({ ...each, permType: PermissionType.READ }))
+  for (const grants of Map.groupBy(keptGrants(reading, roles), ({ role }) => role).values()) {
+    printProblem(process.stderr, `user ${quote(name)} keeps ${describeGrants(grants)}`)
   }
   const fields = { name, permissions: revoked.map(permissionJson) }
   const change = `${describe(revoked)} from user ${quote(name)}`
   if (isDryRun) return printPreview({ action: `revoke ${change}`, fields }, command, process)
+  await warnIfOpen(store, process)
   await printResult([`Revoked ${change}`], fields, command, process)
+}
+
+/** Reads all roles of a user, and leaves `omitted` out of its own. */
+async function readRolesWithout(
+  store: RemoteStore,
+  user: string,
+  omitted: readonly Permission[],
+): Promise<RolePermissions[]> {
+  return readEach((await readRoles(store, user)) ?? [], async (name) => {
+    const isOmitted = (each: Permission) =>
+      name === ownRole(user) && omitted.some((other) => hasSameKeys(each, other))
+    const permissions = (await readRole(store, name)) ?? []
+    return { name, permissions: permissions.filter((each) => !isOmitted(each)) }
+  })
 }
 
 /** Runs `metastore user passwd`. */
@@ -298,10 +332,6 @@ function rejectLoginPassword(
 ): void {
   if (flags.password === undefined || new ClientFlags<never>(flags, env).get('user')) return
   throw configurationError(`${name}: --password belongs to --user; use --password-stdin`)
-}
-
-function ownRole(user: string): string {
-  return `user:${user}`
 }
 
 /** Returns the other users that have this user's own role. */

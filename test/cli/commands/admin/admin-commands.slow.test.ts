@@ -120,6 +120,47 @@ test("a role is not changed while it is shared, and does not pass to a new user 
   expect(await users()).toMatchObject([{ permissions: [{ access: 'read', prefix: 'c/' }] }])
 })
 
+const topic = '__metastore/topics/t'
+
+test.each([
+  ['--write a/', '--write a/b/', '--write a/b/', 'user remove u --write a/'],
+  ['--write a/b/ --write a/c/', '--write a/', '--write a/', 'u --write a/b/ --write a/c/'],
+  ['--write=', '--read a/', '--read a/', "user remove u --write ''"],
+  ['--write a/', '', '--read a/', 'user remove u --write a/'],
+  [`--read ${topic}`, '--read __metastore/', '--read __metastore/', `u --read ${topic}`],
+  [
+    '--read __metastore/topics/',
+    `--read ${topic}`,
+    `--read ${topic}`,
+    '--read __metastore/topics/',
+  ],
+  ['--admin', '--write a/', '--write a/', 'etcdctl user revoke-role u root'],
+])('after %s and %s, removing %s fails', async (other, own, removed, remedy) => {
+  const { run, users } = await start()
+  for (const flags of [other, own]) await run(`user add u --cert-only --all ${flags}`.trim())
+  const before = await users()
+  for (const flag of [' --dry-run', ' --json']) {
+    expect(await users()).toEqual(before)
+    const result = await run(`user remove u ${removed}${flag}`)
+    expect(result).toEqual({ code: 1, out: '', err: expect.stringContaining(`${remedy}\n`) })
+  }
+  expect((await users())[0].permissions).toHaveLength(other.split('--').length - 1)
+})
+
+test.each([
+  ['--write a0/ --write a-b/', '--write a/', ''],
+  ['--read=', '--write a/', 'keeps read all keys through role "user:u"'],
+  [`--read ${topic}2`, `--read ${topic}`, ''],
+])('beside %s, removing %s succeeds', async (other, own, note) => {
+  const { run } = await start()
+  await run(`user add u --cert-only --all ${other} ${own}`)
+  for (const flag of [' --dry-run', '']) {
+    const { code, err } = await run(`user remove u ${own}${flag}`)
+    expect([code, err.includes('keeps')]).toEqual([0, note !== ''])
+    expect(err).toContain(note)
+  }
+})
+
 test('a certificate user can use config, run, watches and locks under its prefix', async () => {
   await using folder = await temporaryFolder('admin')
   const authority = await Authority.create()
