@@ -181,13 +181,13 @@ export const mirrorBugs: Record<string, MirrorBug> = {
     messages: [/zero without/, /while cut off/, /did not converge/, /claimed to be complete/],
     async run(options) {
       const destination = replacing(options.destination, {
-        txn({ success }, callOptions) {
+        txn({ compare, success }, callOptions) {
           const garbled = success.map((each) =>
             each.requestPut?.key.includes('log/')
               ? { ...each, requestPut: { ...each.requestPut, value: Buffer.from('garbled') } }
               : each,
           )
-          return options.destination.txn({ success: garbled }, callOptions)
+          return options.destination.txn({ compare, success: garbled }, callOptions)
         },
       })
       const onProgress = (progress) => progress.behind === 0 && options.onProgress(progress)

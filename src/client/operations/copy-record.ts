@@ -2,11 +2,10 @@ import { excerpt } from '../../base/encoding/quoting.js'
 import type { KeyValue } from '../../wire/index.js'
 import { isEqual, type KeyPair } from './key-pairs.js'
 import type { LogRelation } from './log-mark.js'
+import type { OwnWrites } from './own-writes.js'
 
 /** How many of the newest keys are remembered, at least. */
 const maxKeys = 128
-/** How many runs of consecutive destination revisions are remembered, at least. */
-const maxRuns = 100_000
 
 type Write = Pick<KeyValue, 'createRevision' | 'modRevision' | 'version'>
 
@@ -30,8 +29,11 @@ export class CopyRecord {
   #newest = new Map<string, Write>()
   /** No key that is missing from `#newest` was written after this revision. */
   #forgotten = 0
-  /** The destination revisions that the mirror has written, in order. */
-  readonly #runs: { readonly first: number; last: number }[] = []
+  readonly #own: OwnWrites
+
+  constructor(own: OwnWrites) {
+    this.#own = own
+  }
 
   /** Takes a key's state at the source, which is undefined or has version 0 if it was deleted. */
   addSourceKey(key: Buffer, original: KeyValue | undefined): void {
@@ -48,11 +50,10 @@ export class CopyRecord {
     this.#newest = new Map(sorted.slice(0, maxKeys))
   }
 
-  addOwnWrite(revision: number): void {
-    const run = this.#runs.at(-1)
-    if (run !== undefined && revision <= run.last + 1) run.last = revision
-    else this.#runs.push({ first: revision, last: revision })
-    if (this.#runs.length >= 2 * maxRuns) this.#runs.splice(0, maxRuns)
+  /** Whether only another client's deletion, or a restore of the source, explains a missing copy. */
+  expectsCopy({ original, copy }: KeyPair): boolean {
+    if (copy !== undefined) return copy.lease === 0n
+    return original?.lease === 0n && original.createRevision <= this.revision
   }
 
   /** Says why making the destination equal to the source could lose data, if it could. */
@@ -99,12 +100,12 @@ export class CopyRecord {
       return `the source has gone back, and written ${quote(key)} since`
     }
     if (isEqual(pair)) return undefined
-    if (copy !== undefined && !this.#isOwnWrite(copy.modRevision)) {
+    if (copy !== undefined && !this.#own.has(copy.modRevision)) {
       return `another client has written ${quote(key)} at the destination`
     }
     if (original === undefined || original.lease !== 0n) return undefined
     if (copy === undefined) {
-      return original.createRevision <= this.revision
+      return this.expectsCopy(pair)
         ? `the source has gone back, or another client has deleted ${quote(key)} at the destination`
         : undefined
     }
@@ -118,16 +119,6 @@ export class CopyRecord {
     const revisions = original.modRevision - Math.max(this.revision, known.modRevision)
     const versions = original.version - known.version
     return original.createRevision === known.createRevision && versions > Math.max(revisions, 0)
-  }
-
-  #isOwnWrite(revision: number): boolean {
-    let [low, high] = [0, this.#runs.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((this.#runs[middle]?.last ?? 0) < revision) low = middle + 1
-      else high = middle
-    }
-    return (this.#runs[low]?.first ?? Number.POSITIVE_INFINITY) <= revision
   }
 }
 

@@ -71,7 +71,8 @@ export class MirrorBatch {
         await this.#options.write(operations)
         return
       } catch (error) {
-        if (!hasCode(error, 'request-too-large', 'too-many-operations')) throw error
+        if (!hasCode(error, 'request-too-large', 'too-many-operations', 'scan-too-large'))
+          throw error
         if (isSingle) throw tooLargeError(operations[0] as RequestOp)
       }
     }

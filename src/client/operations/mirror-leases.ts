@@ -2,8 +2,8 @@ import { type CancelSignal, CancelSource } from '../../base/async/cancel-signal.
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import { LeaseService } from '../../wire/generated/lease-service.js'
-import { putOp, type RequestOp } from '../../wire/index.js'
 import type { RemoteStore } from '../transport/remote-store.js'
+import type { MirrorOperation } from './mirror-operations.js'
 
 /** For a source lease that has expired, or that the mirror may not read. */
 const fallbackTtlSeconds = 60
@@ -48,8 +48,8 @@ export class MirrorLeases {
 
   /** Commits operations whose puts name source leases, with destination leases in their place. */
   async write<T>(
-    operations: readonly RequestOp[],
-    commit: (operations: readonly RequestOp[]) => Promise<T>,
+    operations: readonly MirrorOperation[],
+    commit: (operations: readonly MirrorOperation[]) => Promise<T>,
   ): Promise<T> {
     const ids = new Set(operations.map(({ requestPut }) => requestPut?.lease ?? 0n))
     ids.delete(0n)
@@ -59,8 +59,9 @@ export class MirrorLeases {
       const leases = new Map<bigint, OwnLease>()
       for (const [id, ttl] of ttls) leases.set(id, this.#byTtl.get(ttl) ?? (await this.#grant(ttl)))
       const attached = operations.map((operation) => {
-        const lease = leases.get(operation.requestPut?.lease ?? 0n)
-        return lease ? putOp({ ...operation.requestPut, lease: lease.id }) : operation
+        const put = operation.requestPut
+        const lease = leases.get(put?.lease ?? 0n)
+        return put && lease ? { ...operation, requestPut: { ...put, lease: lease.id } } : operation
       })
       try {
         return await commit(attached)
@@ -82,6 +83,14 @@ export class MirrorLeases {
     await Promise.all(overdue.map((lease) => this.#renew(lease, signal)))
     if (!this.#hasLostKeys) return
     throw new MetastoreError('lease-not-found', 'leased keys have expired at the destination')
+  }
+
+  /** Asks the destination whether copies have expired since {@link beginCopy}. */
+  async hasLostKeys(): Promise<boolean> {
+    const { retry, signal } = this.#options
+    if (this.#hasLostKeys) return true
+    for (const lease of [...this.#byTtl.values()]) await retry(() => this.#renew(lease, signal))
+    return this.#hasLostKeys
   }
 
   /** A full copy replaces the keys that have expired so far. */

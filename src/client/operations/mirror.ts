@@ -15,11 +15,11 @@ import {
   type Event,
   EventType,
   type KeyValue,
-  putOp,
   type RangeRequest,
   type RangeResponse,
-  type RequestOp,
   type StatusResponse,
+  type TxnRequest,
+  type TxnResponse,
 } from '../../wire/index.js'
 import { readPages, type StoreCalls } from '../concurrency/index.js'
 import { Retries } from '../concurrency/retries.js'
@@ -31,7 +31,10 @@ import { type Difference, differenceOf, isEqual, type KeyPair, pairsOf } from '.
 import { type LogMark, markOf, relationOf, statusIfAllowed } from './log-mark.js'
 import { MirrorBatch } from './mirror-batch.js'
 import { MirrorLeases } from './mirror-leases.js'
+import { type MirrorOperation, operationOf, putOf, runsOf } from './mirror-operations.js'
+import { OwnWrites } from './own-writes.js'
 import { RecentWrites } from './recent-writes.js'
+import { OverwriteNeededError, WriteGuard } from './write-guard.js'
 
 export interface KeyRange {
   readonly key: Buffer
@@ -72,12 +75,6 @@ export type MirrorProgress =
   /** The mirror has stopped without confirming that the destination has everything. */
   | { readonly kind: 'incomplete'; readonly error: Error }
 
-class OverwriteNeededError extends MetastoreError {
-  constructor(message: string) {
-    super('cluster-mismatch', message)
-  }
-}
-
 /**
  * The time limit for catching up after a stop. It starts below the 10 seconds after which Docker
  * kills a container, and grows because verifying the source takes a scan of its keys.
@@ -104,7 +101,8 @@ export class Mirror {
   #position: Position = { revision: 0, keyCount: 0 }
   #session: LiveSession | undefined
   #recent = new RecentWrites()
-  readonly #record = new CopyRecord()
+  readonly #record: CopyRecord
+  readonly #guard: WriteGuard
   #destinationCheck = new DestinationCheck()
   /** Cancels all requests. */
   readonly #halted = new CancelSource()
@@ -123,6 +121,16 @@ export class Mirror {
       ...options,
       signal: this.#halted,
       retry: (call) => this.#retry(call),
+    })
+    const own = new OwnWrites()
+    this.#record = new CopyRecord(own)
+    this.#guard = new WriteGuard({
+      range: options.range,
+      own,
+      read: this.#readDestination,
+      txn: (request, onRetry) => this.#txn(request, onRetry),
+      verify: () => this.#destinationCheck.confirm(this.#readDestination, options.range.key),
+      hasLostLeases: () => this.#leases.hasLostKeys(),
     })
   }
 
@@ -314,7 +322,8 @@ export class Mirror {
       const isExpiring =
         copy !== undefined && copy.lease !== 0n && !this.#leases.isRenewing(copy.lease)
       if (isExpiring || !isEqual(pair)) {
-        await this.#batch.add([original ? putOf(original) : deleteOp({ key })])
+        const replacesCopy = this.#record.expectsCopy(pair)
+        await this.#batch.add([original ? putOf(original, replacesCopy) : deleteOp({ key })])
       }
       this.#record.addSourceKey(key, original)
       if (original && ++keys % 1000 === 0) this.#report({ kind: 'copying', keys })
@@ -425,11 +434,11 @@ export class Mirror {
    * Converts one revision's events to operations. If there are too many, adjacent deletions are
    * merged into range deletions, since the source can delete any number of keys at once.
    */
-  async #changing(changes: readonly Event[]): Promise<RequestOp[]> {
+  async #changing(changes: readonly Event[]): Promise<MirrorOperation[]> {
     const { maxOperations, source, destination } = this.#options
     if (changes.length <= maxOperations) return changes.map(operationOf)
     await this.#batch.flush()
-    const operations: RequestOp[] = []
+    const operations: MirrorOperation[] = []
     for (const run of runsOf(changes)) {
       const [first, last] = [run[0] as Event, run.at(-1) as Event]
       const range = { key: first.kv.key, rangeEnd: keyAfter(last.kv.key) }
@@ -470,25 +479,30 @@ export class Mirror {
     return this.#withTopics.has(store)
   }
 
-  #write(operations: readonly RequestOp[]): Promise<void> {
-    const { destination } = this.#options
-    // Safe to retry, because the mirror is the only writer.
-    const txn = (success: readonly RequestOp[]) =>
-      this.#retry(() =>
-        destination.txn({ success }, { signal: this.#halted, repeatable: true }),
-      ).catch(explainViolation)
+  #write(operations: readonly MirrorOperation[]): Promise<void> {
+    // With `mayOverwrite`, repeating a transaction is harmless.
+    const commit = (success: readonly MirrorOperation[]) =>
+      this.#options.mayOverwrite ? this.#txn({ success }) : this.#guard.commit(success)
     return this.#destinationCheck.write(
       operations,
       async () => {
-        const revision = (await this.#leases.write(operations, txn))?.header?.revision
-        // Deleting missing keys takes no revision, so the current one may be another client's.
-        const hasPut = operations.some(({ requestPut }) => requestPut)
-        if (revision !== undefined && hasPut) this.#record.addOwnWrite(revision)
-        return revision
+        const { header } = await this.#leases.write(operations, commit).catch(explainViolation)
+        return header?.revision
       },
-      (request) => this.#read(destination, request),
+      this.#readDestination,
     )
   }
+
+  #txn(request: Partial<TxnRequest>, onRetry?: () => void): Promise<TxnResponse> {
+    const options = { signal: this.#halted, repeatable: true, ...(onRetry && { onRetry }) }
+    let attempts = 0
+    return this.#retry(() => {
+      if (attempts++ > 0) onRetry?.()
+      return this.#options.destination.txn(request, options)
+    })
+  }
+
+  readonly #readDestination: Read = (request) => this.#read(this.#options.destination, request)
 
   #read(
     store: StoreCalls,
@@ -529,26 +543,4 @@ function explainViolation(error: unknown): never {
     'remove that schema from the destination (metastore schema remove PREFIX), and mirror again with --overwrite'
   const message = `the destination rejected a write: ${error.message}; ${advice}`
   throw new MetastoreError(error.code, message, { cause: error })
-}
-
-/** The put names the source's lease, which {@link MirrorLeases} replaces. */
-function putOf({ key, value, lease }: KeyValue): RequestOp {
-  return putOp({ key, value, lease })
-}
-
-function operationOf({ type, kv }: Event): RequestOp {
-  return type === EventType.PUT ? putOf(kv) : deleteOp({ key: kv.key })
-}
-
-/** Sorts changes by key and groups consecutive deletions. Each put is its own group. */
-function runsOf(changes: readonly Event[]): Event[][] {
-  const runs: Event[][] = []
-  const sorted = changes.toSorted((left, right) => Buffer.compare(left.kv.key, right.kv.key))
-  for (const change of sorted) {
-    const last = runs.at(-1)
-    const isNext = change.type === EventType.DELETE && last?.[0]?.type === EventType.DELETE
-    if (isNext) last?.push(change)
-    else runs.push([change])
-  }
-  return runs
 }

@@ -3,7 +3,7 @@ import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { Mirror } from '../../../src/client/operations/mirror.js'
 import { MaintenanceService } from '../../../src/wire/generated/services.js'
-import { EventType } from '../../../src/wire/index.js'
+import { CompareResult, EventType } from '../../../src/wire/index.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'
 
 const contains = ({ key, rangeEnd }, other) =>
@@ -113,22 +113,38 @@ class ScriptedServer {
     return { header, kvs, count: all.length, more: kvs.length < all.length }
   }
 
-  async txn({ success }, { signal }) {
-    await this.admit(signal)
+  holds({ result, modRevision, ...range }) {
+    const kvs = this.at(this.revision).filter(({ key }) => contains(range, key))
+    if (result === CompareResult.LESS) return kvs.every((kv) => kv.modRevision < modRevision)
+    return (kvs[0]?.modRevision ?? 0) === modRevision
+  }
+
+  async txn({ compare = [], success }, options) {
+    await this.admit(options.signal)
+    const keys = this.at(this.revision)
+    if (success[0].requestRange) {
+      const kvsIn = (range) => keys.filter(({ key }) => contains(range, key))
+      return {
+        responses: success.map((each) => ({ responseRange: { kvs: kvsIn(each.requestRange) } })),
+      }
+    }
     const bytes = success.reduce((sum, { requestPut }) => sum + (requestPut?.value.length ?? 0), 0)
     if (bytes > this.maxBytes) throw new MetastoreError('request-too-large')
-    if (success.length > this.maxOperations) throw new MetastoreError('too-many-operations')
-    const changes = success.map(({ requestPut: put, requestDeleteRange: deletion }) => [
-      (put ?? deletion).key,
-      put?.value.toString(),
-    ])
+    if (Math.max(compare.length, success.length) > this.maxOperations)
+      throw new MetastoreError('too-many-operations')
+    if (!compare.every((each) => this.holds(each))) return { succeeded: false }
+    const changes = success.flatMap(({ requestPut: put, requestDeleteRange: deletion }) =>
+      put
+        ? [[put.key, `${put.value}`]]
+        : keys.filter(({ key }) => contains(deletion, key)).map(({ key }) => [key, undefined]),
+    )
     const puts = success.flatMap(({ requestPut }) => requestPut ?? [])
     if (puts.some(({ lease }) => lease !== 0n && !this.leases.has(lease))) {
       throw new MetastoreError('lease-not-found')
     }
     const leaseOf = (name) => puts.find(({ key }) => `${key}` === name)?.lease ?? 0n
-    this.write(Object.fromEntries(changes), leaseOf)
-    return { header: { revision: this.revision } }
+    if (changes.length > 0) this.write(Object.fromEntries(changes), leaseOf)
+    return { succeeded: true, header: { revision: this.revision } }
   }
 
   /** The only other requests are for the status and a lease's TTL. */

@@ -51,8 +51,52 @@ test.each(['from', 'to'])('copies a running cluster %s etcd', async (direction) 
   }
 })
 
-function start(source: ServerProcess, destination: ServerProcess): StartedMirror {
-  return new StartedMirror('--from', source.endpoint, '--to', destination.endpoint)
+test.each(['from', 'to'])(
+  "spares the destination's writes in a copy %s etcd",
+  async (direction) => {
+    await using folder = await temporaryFolder('mirror')
+    await using etcd = await startEtcd({ dataDirectory: `${folder.path}/etcd` })
+    await using subject = await startSubject('level', `${folder.path}/subject`)
+    const [source, destination] = direction === 'from' ? [etcd, subject] : [subject, etcd]
+    const [left, right] = [new RawClient(source.endpoint), new RawClient(destination.endpoint)]
+    const write = (client: RawClient, success) =>
+      client.call(KvService.txn, TxnRequest.create({ success }))
+    const fill = (value: string) =>
+      write(
+        left,
+        Array.from({ length: 128 }, (_, index) => putOp(`${index}`, value)),
+      )
+    const expectEqual = () =>
+      waitFor('both have the same keys', async () => (await keysOf(right)) === (await keysOf(left)))
+    try {
+      await fill('first')
+      await using mirror = start(source, destination)
+      await expectEqual()
+      await fill('second')
+      await expectEqual()
+      const { kvs } = await right.call(KvService.range, RangeRequest.create(allKeys))
+      expect(new Set(kvs.map(({ modRevision }) => modRevision)).size).toBe(1)
+      await write(right, [putOp('127', 'own')])
+      const before = await keysOf(right)
+      await fill('third')
+      expect([await mirror.ended, await keysOf(right)]).toEqual([1, before])
+      expect(mirror.printed).toMatch(/another client has written 127 .*again with --overwrite/)
+      await write(left, [putOp('127', 'own')])
+      await using _again = start(source, destination, '--overwrite')
+      await expectEqual()
+    } finally {
+      left.close()
+      right.close()
+    }
+  },
+)
+
+function start(
+  source: ServerProcess,
+  destination: ServerProcess,
+  ...flags: string[]
+): StartedMirror {
+  return new StartedMirror('--from', source.endpoint, '--to', destination.endpoint, ...flags)
 }
 
 /** Writes in batches of 100, because each transaction waits for the disk. */
