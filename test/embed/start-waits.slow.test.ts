@@ -22,8 +22,6 @@ const withBackup = (name, path, settings = {}) => ({
   dataDirectory: `${path}/data`,
   settings: {
     'backup-directory': `${path}/backup`,
-    'backup-continuous': true,
-    'restore-if-empty': true,
     ...settings,
   },
 })
@@ -51,6 +49,7 @@ test.concurrent('a start names a missing backup by its option', async () => {
   await using folder = await temporaryFolder('waits')
   const starting = createMetastore(withBackup('unmounted', folder.path))
   await untilWarned('unmounted', "check settings['backup-directory']")
+  expect(String(warningsOf('unmounted'))).toContain(`mkdir -p ${folder.path}/backup`)
   mkdirSync(`${folder.path}/backup`)
   await (await starting).close()
   expect(warningsOf('unmounted')).toHaveLength(1)
