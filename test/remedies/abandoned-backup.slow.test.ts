@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { generateBackupKey } from '../../src/archive/target/index.js'
 import { type RecoveryRequest, recover } from '../../src/extras/recovery/recover/recover.js'
+import { startUnseen } from '../sim/archive/second-archive.js'
 import { put, read } from '../sim/scenarios/requests.js'
 import { dataDirectory, SimulatedCluster } from '../sim/simulated-cluster.js'
 import { bucketUrl, type SimulatedBucket } from '../sim/world/bucket.js'
@@ -391,8 +392,7 @@ test('another cluster on the old target restores itself once it is current', asy
   const { cluster } = await archived(['a'])
   const other = cluster.addIsolatedMachine('other')
   const own = [...clusterFlags('other', ['other']), ...flags]
-  other.start([...own, '--restore-if-empty=false'])
-  await cluster.until(() => other.member !== undefined)
+  await startUnseen(cluster, () => other.start(own))
   await put(cluster, 'other', 'key', 'other')
   await roll(cluster, moved, ['a'])
   await cluster.advance(15_000)

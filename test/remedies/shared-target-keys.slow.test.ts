@@ -9,6 +9,7 @@ import {
   settleMs,
 } from '../sim/archive/encrypted-cluster.js'
 import { runFileRestore } from '../sim/archive/restore-command.js'
+import { startUnseen } from '../sim/archive/second-archive.js'
 import { bucketUrl } from '../sim/world/bucket.js'
 import { clusterFlags } from '../sim/world/machine.js'
 import { deleteOldTimeline } from './accept-steps.js'
@@ -27,7 +28,9 @@ async function sharedTarget(...flags: string[]) {
   const other = cluster.addIsolatedMachine('z')
   giveKeys('z', oldKey)
   const backup = [`--backup-directory=${bucketUrl}`, `--backup-key-file=${keyFile}`]
-  other.start([...clusterFlags('z', ['z']), '--engine=memory', ...backup, often, ...flags])
+  const own = [...clusterFlags('z', ['z']), '--engine=memory', ...backup, often, ...flags]
+  if (flags.includes('--backup-continuous')) await startUnseen(cluster, () => other.start(own))
+  else other.start(own)
   const saved = (name: string) =>
     cluster
       .logs(name, 'saved backup')

@@ -404,6 +404,7 @@ test('runs that cannot be started do not pile up folders', async () => {
 
 test('rejected writes take no space, in an outage, after a takeover or after a crash', async () => {
   const { cluster, objects, status, writers, put, archived, bases } = await archivedCluster()
+  await cluster.until(() => writers().length > 0)
   const [first = ''] = writers()
   const other = cluster.running.find((name) => name !== first) ?? ''
   const reject = async (count: number) => {
@@ -425,7 +426,8 @@ test('rejected writes take no space, in an outage, after a takeover or after a c
   cluster.bucket.isUnreachable = () => false
   for (const name of ['a', 'b', 'c']) cluster.kill(name)
   for (const name of ['a', 'b', 'c']) cluster.launch(name)
-  await put(await cluster.converged())
+  await cluster.converged()
+  await put(other)
   await archived(other)
   expect(await bases()).toEqual([[1]])
   const segments = [...objects].filter(([name]) => name.endsWith('.seg'))
