@@ -7,7 +7,7 @@ import { Backups } from './backup/backups.js'
 import { backupOpener } from './backup/open-backup-target.js'
 import { readArchive } from './backup/read-archive.js'
 import { Fence } from './recovery/fence/fence.js'
-import { holdIfBehindBackup } from './recovery/fence/old-disk.js'
+import { type BackupComparison, holdIfBehindBackup } from './recovery/fence/old-disk.js'
 import { publishAsSeed, writerPublication } from './recovery/fence/publish-recovery.js'
 import { loadRecovery } from './recovery/recover/load-steps.js'
 import { isRemovedCertificate, readmit, requireNotRemoved } from './recovery/running/readmit.js'
@@ -45,7 +45,7 @@ export const extras: MemberExtras = {
     const fence = new Fence(startup, peers, rejections, memory)
     problems.register(() => fence.problems)
     let published: Promise<void> | undefined
-    let outdated: Error | undefined
+    let comparison: BackupComparison = {}
     let progress: RecoveryProgress | undefined
     return {
       appliedLogBytes:
@@ -59,16 +59,16 @@ export const extras: MemberExtras = {
       async beforePeers(opened) {
         await memory.load()
         fence.beginWait()
-        outdated = await holdIfBehindBackup(opened, memory)
+        comparison = await holdIfBehindBackup(opened, memory)
       },
       async admit(data) {
         await beginSeeding(data)
         const [publishing] = await Promise.all([publishAsSeed(data), fence.guard(data.store)])
         // A recovery that has replaced the member explains more, and so is reported first.
-        if (outdated !== undefined) throw outdated
+        if (comparison.outdated !== undefined) throw comparison.outdated
         published = publishing.published
       },
-      serve: (data) => serve(data, { memory, fence, progress, published }),
+      serve: (data) => serve(data, { memory, fence, progress, published, comparison }),
     }
   },
   reportRemoval: async (...given) => (await loadRecovery()).reportStrandedWrites(...given),
@@ -79,9 +79,11 @@ interface Admitted {
   readonly fence: Fence
   readonly progress: RecoveryProgress | undefined
   readonly published: Promise<void> | undefined
+  readonly comparison: BackupComparison
 }
 
-function serve(data: OpenedData, { memory, fence, progress, published }: Admitted): ServingExtras {
+function serve(data: OpenedData, admitted: Admitted): ServingExtras {
+  const { memory, fence, progress, published, comparison } = admitted
   const { configuration, backupTarget: target, store } = data
   const backups =
     configuration.backups &&
@@ -95,7 +97,7 @@ function serve(data: OpenedData, { memory, fence, progress, published }: Admitte
       readOffersIfDue: async (signal) => progress?.readOffersIfDue(target, signal),
     })
   return {
-    partitionSources: () => recoverySourcesOf(data),
+    partitionSources: () => recoverySourcesOf(data, comparison.archivedEnds),
     async start(topics, caughtUp) {
       backups?.start(topics)
       await finishSeeding(data, topics)

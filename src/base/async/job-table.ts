@@ -60,6 +60,7 @@ export const jobTable = {
   // Each member handles the partitions that it leads.
   'removing old records': { everyMs: 10_000 },
   'scrubbing partition files': { everyMs: 15_000 },
+  'holding partitions on old disks': { everyMs: 500 },
   'recovering partitions': { everyMs: 500, firstMs: 0, onLeaderOnly: true },
   'replacing a broker': { everyMs: 1000, onLeaderOnly: true },
   'adding missing replicas': { everyMs: 1000, onLeaderOnly: true },

@@ -48,9 +48,10 @@ export async function acceptLoss(
   const { held } = broker
   const lost = held.has(groupId) ? [] : await broker.health.lostReplicas(topic, partition, signal)
   // The backup, or data that a recovery has set aside, may have more than the survivors.
-  const isOnlyRemoval =
-    lost.length > 0 && lost.every(({ brokerId }) => parts.store.wasRemoved(brokerId))
-  if (isOnlyRemoval && held.mayHaveCopies(groupId))
+  // Only a restart merges several damaged replicas.
+  const hasNothingToMerge =
+    hosts.length === 1 || lost.every(({ brokerId }) => parts.store.wasRemoved(brokerId))
+  if (lost.length > 0 && hasNothingToMerge && held.mayHaveCopies(groupId))
     await held.hold(await held.standingsOf([groupId], signal), signal)
   const accept = (limited: CancelSignal) => held.accept(groupId, limited)
   if (!held.has(groupId)) await restart(topic, partition, lost, parts, what, signal)

@@ -35,6 +35,12 @@ export { readStandings, type Standing, type Standings, standingsIn } from './met
 export { substitute } from './placement/healer.js'
 export { checkTopic, isCompleteAssignment } from './placement/placement.js'
 export { epochsOfCopy, judgeCopy, showsRestore } from './recovery/choose-source.js'
-export type { RecoverySources, SavedCopies, SavedSpan, StoppedDisk } from './recovery/sources.js'
+export type {
+  ArchivedEnds,
+  RecoverySources,
+  SavedCopies,
+  SavedSpan,
+  StoppedDisk,
+} from './recovery/sources.js'
 export { readConfig } from './retention.js'
 export { type AppendOptions, Topics } from './topics.js'

@@ -33,7 +33,8 @@ import { QuorumlessPartitions } from './placement/quorumless-partitions.js'
 import { Reconciler } from './placement/reconciler.js'
 import { Coordinator } from './recovery/coordinator.js'
 import { HeldPartitions } from './recovery/held-partitions.js'
-import type { RecoverySources } from './recovery/sources.js'
+import { OldReplicas } from './recovery/old-replicas.js'
+import type { ArchivedEnds, RecoverySources } from './recovery/sources.js'
 import { startCleaner } from './retention.js'
 import { ArchiveFlush, type RecordArchive } from './routing/archive-flush.js'
 import { BrokerCalls, brokerCallsId, waitingReadsId } from './routing/broker-calls.js'
@@ -51,6 +52,7 @@ export interface BrokerNetwork {
 export interface LocalBrokerOptions extends BrokerContext {
   readonly network: BrokerNetwork
   readonly sources: RecoverySources
+  readonly archivedEnds: ArchivedEnds
   /** A broker is offline after this long without a heartbeat. */
   readonly brokerTimeoutSeconds: number
   readonly archive: () => RecordArchive | undefined
@@ -77,6 +79,7 @@ export class LocalBroker {
   readonly #waitingReads: BrokerCalls
   /** The number of long polls in flight, by member. */
   readonly #longPolls = new Map<bigint, number>()
+  readonly #oldReplicas: OldReplicas
   readonly #heartbeat: Heartbeat
   readonly #cleaner: Job
 
@@ -134,6 +137,7 @@ export class LocalBroker {
       ask,
       onSeeded: () => this.reconciler.compareHeld(),
     })
+    this.#oldReplicas = new OldReplicas({ ...options, metadata, held })
     this.#heartbeat = new Heartbeat({
       memberId,
       store,
@@ -198,6 +202,7 @@ export class LocalBroker {
     await this.health.close()
     await this.quorumless.close()
     await this.coordinator.close()
+    await this.#oldReplicas.close()
     await this.held.close()
     await this.#heartbeat.close()
     await this.#calls.close()
@@ -265,6 +270,7 @@ export class LocalBroker {
     const { auth } = this.#context.store
     if (request.wait !== undefined) return this.#wait(request.wait, admission, signal)
     confirmAccess(auth, request)
+    if (append ?? read ?? request.exportRecords) this.#oldReplicas.requireCurrent(groupId)
     if (append !== undefined) {
       const { records, producerId, sequence } = append
       const origin = { producerId, sequence }

@@ -366,8 +366,8 @@ export class Topics {
     const { store, network, clock, logger, counts, brokerTimeoutSeconds } = this.#options
     const { openGroups, openBackup: open, heapBytes, maxReplicas, memoryBytes } = this.#options
     const capacity = replicaCapacity(heapBytes, maxReplicas, memoryBytes)
-    const groups = await openGroups()
     const { sources } = this.#options
+    const [groups, archivedEnds] = await Promise.all([openGroups(), sources.archivedEnds])
     const warnings = this.#warnings
     const broker = new LocalBroker({
       memberId: store.getRaftStatus().nodeId,
@@ -375,6 +375,7 @@ export class Topics {
       groups,
       network,
       sources,
+      archivedEnds,
       archive: () => this.archive,
       capacity,
       counts,

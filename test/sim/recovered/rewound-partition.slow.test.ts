@@ -38,7 +38,10 @@ test.each([
     await resumed.promise
     return findChanged.apply(this, given)
   })
+  // Otherwise the member would notice its old disk, and recover the partition.
+  cluster.bucket.isUnreachable = (host) => host === name
   await restart(restartsAll ? site.names : [name], old)
+  cluster.bucket.isUnreachable = () => false
   await cluster.advance(3000)
   await site.append('later', [partition])
   resumed.resolve()

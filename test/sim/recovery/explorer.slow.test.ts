@@ -30,6 +30,8 @@ const scenarios = new Set([
   '3 backup: blackout, recover a local, shrink b',
   '1 auto: grow, grow, old-disk a, start a',
   '3: fill b, shrink a, grow',
+  '1 backup topics: revert-appends a 2',
+  '3 backup topics: revert-all-appends 1',
   '3 backup: drill-on-retired a',
   '5 backup auto: shrink c, blackout, recover a local',
   ...[...recoveryBugs, ...removalBugs].map(({ steps }) => steps),

@@ -95,7 +95,13 @@ export class Ledger {
   /** The writes that a voter had served before it returned on an older disk. */
   readonly retracted = new Set<string>()
   /** What the backup held when the first voter returned on an older disk. */
-  #archived: { readonly keys: readonly string[]; readonly atMs: number } | undefined
+  #archived:
+    | {
+        readonly keys: readonly string[]
+        readonly records: readonly string[]
+        readonly atMs: number
+      }
+    | undefined
   /** The members that the operator is adding, and that have yet to vote. */
   readonly newcomers = new Set<string>()
   /** When a prepared member was last running, and so may have begun a recovery. */
@@ -161,22 +167,30 @@ export class Ledger {
     const first = this.#archived
     // A cluster that has continued without writes that the backup lacked may have forked it.
     if (first && [...this.writes.values()].some(({ atMs }) => atMs > first.atMs))
-      this.#archived = { ...first, keys: [] }
+      this.#archived = { ...first, keys: [], records: [] }
     if (first || !this.#site.has('backup')) return
     await backup.audit()
-    this.#archived = { keys: backup.held, atMs: nowMs }
+    this.#archived = { keys: backup.held, records: backup.restored.records, atMs: nowMs }
   }
 
   /** Whether an old disk can make a cluster lose this write, because no backup shows it to a starting member. */
   mayRetract(key: string): boolean {
+    if (this.retracted.size === 0) return false
+    return !this.#archived?.keys.includes(key) || !this.#isBackupConclusive
+  }
+
+  /** Whether the backup shows this record to a member that starts on an old disk. */
+  showsRecord(record: string): boolean {
+    return this.#archived?.records.includes(record) === true && this.#isBackupConclusive
+  }
+
+  get #isBackupConclusive(): boolean {
     const site = this.#site
     const { access, faultMs } = site.backup
-    if (this.retracted.size === 0) return false
-    if (!this.#archived?.keys.includes(key)) return true
     const wasReadable = access !== 'unreachable' && site.changedMs <= this.#archived.atMs
     const isUndisputed =
       faultMs === -Infinity && this.copyMs === -Infinity && this.eras.length === 1
-    return !wasReadable || !isUndisputed
+    return wasReadable && isUndisputed
   }
 
   noteStops(): void {

@@ -22,7 +22,7 @@ export class Oracle {
   constructor(site: Site) {
     this.#site = site
     this.ledger = new Ledger(site)
-    this.records = new RecordOracle(site, (...violation) => this.report(...violation))
+    this.records = new RecordOracle(site, this.ledger, (...violation) => this.report(...violation))
     site.onMoved = (name, id) => this.records.removed(name, id)
   }
 

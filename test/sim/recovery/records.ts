@@ -3,7 +3,7 @@
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { groupIdOf } from '../../../src/topics/controller/index.js'
 import * as wire from '../../../src/wire/index.js'
-import type { Era, Group } from './ledger.js'
+import type { Era, Group, Ledger } from './ledger.js'
 import type { Site } from './site.js'
 
 const requestMs = 400
@@ -55,6 +55,7 @@ export class RecordOracle {
 
   constructor(
     private readonly site: Site,
+    private readonly ledger: Pick<Ledger, 'showsRecord'>,
     private readonly report: (rule: number, kind: string, detail: string) => void,
   ) {}
 
@@ -237,6 +238,14 @@ export class RecordOracle {
     await this.#noteHoldings()
   }
 
+  /** Extends every partition that serves, and writes no key. */
+  async appendOnly(group: Group): Promise<void> {
+    for (const { name: topic, topicId, partitions } of await this.#describe(group.names[0]))
+      for (const { partition, isOffline } of partitions)
+        if (!isOffline) await this.#append(group, { topic, topicId, partition })
+    await this.#noteHoldings()
+  }
+
   async #readOffsets(
     name: string,
     { topic, topicId }: Pick<wire.ReadRequest, 'topic' | 'topicId'>,
@@ -322,6 +331,17 @@ export class RecordOracle {
     }
     for (const record of served.keys()) this.#consumed.add(record)
 
+    const { record, offset: appended } = await this.#append(group, partition)
+    if (appended !== offset) return offset
+    this.#consumed.add(record)
+    return offset + 1
+  }
+
+  async #append(
+    { names: [name], era }: Group,
+    partition: Pick<wire.ReadRequest, 'topic' | 'topicId' | 'partition'>,
+  ) {
+    const place = `${partition.topic}/${partition.partition}`
     const record = `r${this.appends.size}`
     const producerId = BigInt(this.appends.size + 1)
     const request = wire.AppendRequest.create({
@@ -329,12 +349,10 @@ export class RecordOracle {
       records: [Buffer.from(record)],
       producerId,
     })
-    const append: Append = { place, request, atMs: this.site.nowMs, era: group.era }
+    const append: Append = { place, request, atMs: this.site.nowMs, era }
     this.appends.set(record, append)
     append.offset = (await this.#call(name, 'append', request))?.baseOffset
-    if (append.offset !== offset) return offset
-    this.#consumed.add(record)
-    return offset + 1
+    return { record, offset: append.offset }
   }
 
   async #judge(
@@ -365,6 +383,11 @@ export class RecordOracle {
     const lost = [...own].flatMap(([record, append]) =>
       append.offset === undefined || served.has(record) ? [] : record,
     )
+    const shown = lost.filter(
+      (record) => this.#retracted.has(record) && this.ledger.showsRecord(record),
+    )
+    if (shown.length > 0 && !this.#accepted.has(place))
+      this.report(11, 'an old disk loses records that the backup has', `${shown} of ${place}`)
     const isDue = (record: string) =>
       lost.includes(record) &&
       line.includes(own.get(record).era) &&

@@ -4,6 +4,7 @@ import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recov
 import { clusterFlags, type SimulatedMachine } from '../world/machine.js'
 import type { MachineDisk } from '../world/machine-disk.js'
 import { restrict } from './access.js'
+import { appendOnlySteps } from './append-only.js'
 import { backupSteps } from './backup-steps.js'
 import { procedures } from './procedures.js'
 import { clockSteps, momentToRestore } from './programs/clocks.js'
@@ -73,6 +74,7 @@ export const steps: Record<string, Step> = {
   ...procedures,
   ...clockSteps,
   'restore-stale': step(3, ['count'], restoreStale, 'topics'),
+  ...appendOnlySteps((stage, name, ...operands) => steps[name].run(stage, ...operands)),
 
   reassign: step(
     5,

@@ -245,7 +245,7 @@ groups:
         annotations:
           summary: Topic partitions wait for their best copy after a recovery
           description: |-
-            Recover and start each machine that they wait for, and keep the backup reachable.
+            Start each machine that they wait for, and keep the backup reachable. After a recovery, recover that machine first.
             To continue without a machine, and lose the records that only it has, run: `metastore member remove NAME`
             To continue one partition with what is reachable now, run: `metastore topic accept-loss TOPIC --partition NUMBER`
       - alert: MetastorePartitionsOffline

@@ -16,6 +16,8 @@ import {
 
 /** Most headers fit in one read of this size. */
 const headerBytes = 16 * 1024
+/** These are read whatever their stamps, which a wrong clock may have set. */
+const minTipSegments = 8
 
 type Contents = ReturnType<typeof decodeRecordFile>
 
@@ -114,14 +116,20 @@ export class RecordReader {
     }
   }
 
-  /** Reads only headers, back to the last intact run manifest. */
-  async tip(timeline: string): Promise<RecordTip> {
+  /**
+   * Reads only headers, back to the last intact run manifest.
+   * @param sinceMs skips earlier segments, except for the newest few. A cursor that only they advance is then outdated.
+   */
+  async tip(timeline: string, sinceMs = 0): Promise<RecordTip> {
     const cursors = new Map<bigint, RecordCursor>()
     let lastMs = 0
     for (const run of (await this.runs(timeline)).reverse()) {
       const segments = uncovered(await this.segments(run))
       lastMs = Math.max(lastMs, segments.at(-1)?.lastMs ?? run.startMs)
-      const keys = [recordRunKey(run), ...segments.map(({ key }) => key)]
+      const recent = segments.filter(
+        (each, at) => each.lastMs >= sinceMs || at >= segments.length - minTipSegments,
+      )
+      const keys = [recordRunKey(run), ...recent.map(({ key }) => key)]
       const own = new Map<bigint, RecordChunk>()
       const [hasManifest] = await inParallel(keys, this.#signal, async (key) => {
         const found = await this.header(key)

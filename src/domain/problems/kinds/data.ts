@@ -52,7 +52,7 @@ export const dataKinds = {
     names: 'topics',
     title: 'Topic partitions wait for their best copy after a recovery',
     remedy: [
-      'Recover and start each machine that they wait for, and keep the backup reachable.',
+      'Start each machine that they wait for, and keep the backup reachable. After a recovery, recover that machine first.',
       advise('continue-without-machine'),
       advise('continue-one-partition'),
     ].join('\n'),

@@ -16,9 +16,11 @@ import { endsBefore } from '../../../member/peers/vote-floor.js'
 import { recoverCommand } from '../../../member/recover-command.js'
 import { logWait } from '../../../member/start-waits.js'
 import type { ReplicatedStore } from '../../../store/index.js'
+import type { ArchivedEnds } from '../../../topics/controller/index.js'
 import type { ArchiveMemory } from '../../backup/archive-memory.js'
 import { readUrls } from '../../backup/backup-urls.js'
 import { placeIdOf, placeOf } from '../../backup/place.js'
+import { readArchivedEnds } from './archived-ends.js'
 import { findMissingAccess } from './missing-access.js'
 
 /** How long a start waits for the backup. */
@@ -38,22 +40,43 @@ interface Missing {
   readonly lack: string
 }
 
+interface Compared {
+  /** The member's own, which no copy has extended. */
+  readonly timeline: string
+  readonly missing?: Missing | undefined
+}
+
+export interface BackupComparison {
+  /** The error with which a sole voter must exit, because nobody can bring it up to date. */
+  readonly outdated?: Error | undefined
+  /** Partitions are compared once they run. Undefined if the backup proves nothing. */
+  readonly archivedEnds?: Promise<ArchivedEnds> | undefined
+}
+
 /**
  * Compares a restarted member with its continuous backup. Call before it exchanges Raft messages.
  * One that is behind serves nothing until it has a leader, and helps to elect none that is behind too.
- * @returns the error with which a sole voter must exit, because nobody can bring it up to date
  */
 export async function holdIfBehindBackup(
   opened: Opened,
   memory: ArchiveMemory,
-): Promise<Error | undefined> {
+): Promise<BackupComparison> {
   const { configuration, backupTarget: target, start, store } = opened
-  if (!configuration.backups?.continuous || target === undefined) return undefined
-  if (start.kind !== 'restart' || store.isForcedStart) return undefined
+  if (!configuration.backups?.continuous || target === undefined) return {}
+  if (start.kind !== 'restart' || store.isForcedStart) return {}
   await replay(opened)
-  const missing = await readInTime(opened, (signal) => findMissing(opened, target, memory, signal))
-  if (missing === undefined) return undefined
-  const { end, lack } = missing
+  // A disk that was in use after a write is no earlier copy of the disk that made it.
+  const usedMs = Math.max(memory.checkedMs, store.recorded.lastWriteMs)
+  const found = await readInTime(opened, (signal) => compare(opened, target, usedMs, signal))
+  if (found === undefined) return {}
+  const outdated = found.missing && holdFor(opened, found.missing)
+  if (outdated !== undefined) return { outdated }
+  return { archivedEnds: readArchivedEnds(opened, target, found.timeline, usedMs) }
+}
+
+/** @returns the error of a sole voter */
+function holdFor(opened: Opened, { end, lack }: Missing): Error | undefined {
+  const { configuration, store } = opened
   const { logEnd } = store.recorded
   const command = recoverCommand(configuration)
   // Each start of a sole voter adds a term, so its log position proves nothing.
@@ -122,41 +145,41 @@ async function replay(opened: Opened): Promise<void> {
 /** Returns undefined if the backup fails or is slow, which its writer reports. */
 async function readInTime(
   opened: Opened,
-  find: (signal: AbortSignal) => Promise<Missing | undefined>,
-): Promise<Missing | undefined> {
+  find: (signal: AbortSignal) => Promise<Compared | undefined>,
+): Promise<Compared | undefined> {
   const reading = new AbortController()
-  let missing: Missing | undefined
+  let compared: Compared | undefined
   const read = find(reading.signal).then(
     (found) => {
-      missing = found
+      compared = found
     },
     (error: unknown) =>
       opened.environment.logger.debug('cannot compare the data with the backup', { error }),
   )
   try {
     await clusterWaitOf(opened, readTimeoutMs).untilDone(read)
-    return missing
+    return compared
   } finally {
     reading.abort()
   }
 }
 
-async function findMissing(
+async function compare(
   opened: Opened,
   target: Target,
-  memory: ArchiveMemory,
+  usedMs: number,
   signal: AbortSignal,
-): Promise<Missing | undefined> {
+): Promise<Compared | undefined> {
   const { store } = opened
   const found = await findEnd(opened, target, signal)
-  const { revision, lastWriteMs } = store.recorded
-  if (found === undefined || found.tip.position.revision < revision) return undefined
+  if (found === undefined) return undefined
+  const { revision } = store.recorded
+  const { timeline } = found
   const end = found.tip.position
-  // A disk that was in use after a write is no earlier copy of the disk that made it.
-  const usedMs = Math.max(memory.checkedMs, lastWriteMs)
+  if (end.revision < revision) return { timeline }
   if (end.revision > revision) {
     const lack = `the backup has writes up to revision ${end.revision}, but this member's data ends at revision ${revision}`
-    return usedMs > end.timeMs ? undefined : { end, lack }
+    return usedMs > end.timeMs ? undefined : { timeline, missing: { end, lack } }
   }
   const { enabled: isEnabled, authRevision } = store.auth.status({ caller: program })
   const own = {
@@ -167,7 +190,7 @@ async function findMissing(
   const change = await findMissingAccess(target, found, own, signal)
   const lack =
     "the backup has changes to users, roles or authentication that this member's data lacks"
-  return change && { end: change, lack }
+  return { timeline, missing: change && { end: change, lack } }
 }
 
 async function lacksEntry(opened: Opened, entry: LogPosition): Promise<boolean> {

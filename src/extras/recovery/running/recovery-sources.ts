@@ -6,14 +6,17 @@ import { toHexId } from '../../../base/ids.js'
 import { randomPositiveId } from '../../../base/random.js'
 import { directoryOf } from '../../../member/decide/read-disk.js'
 import type { OpenedData } from '../../../member/open/open-data.js'
-import type { RecoverySources } from '../../../topics/controller/index.js'
+import type { ArchivedEnds, RecoverySources } from '../../../topics/controller/index.js'
 import { absentMembers, withReturned } from '../ancestry/awaited.js'
 import { originOf, timelinesOf } from '../ancestry/peer-history.js'
 import { loadRecovery } from '../recover/load-steps.js'
 
 const readTimeoutMs = 60_000
 
-export function recoverySourcesOf(data: OpenedData): RecoverySources {
+export function recoverySourcesOf(
+  data: OpenedData,
+  archivedEnds: Promise<ArchivedEnds> = Promise.resolve(new Map()),
+): RecoverySources {
   const { environment, store, recovery, backupTarget: target } = data
   const { clusterId } = data.identity
   const { random } = environment
@@ -35,6 +38,7 @@ export function recoverySourcesOf(data: OpenedData): RecoverySources {
       if (location === undefined) return new Map()
       return (await loadRecovery()).readSetAsideDisks(location, environment, clusterId)
     },
+    archivedEnds,
     backup: location && target && backupSourceOf(data, target),
   }
 }

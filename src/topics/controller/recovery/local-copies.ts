@@ -8,6 +8,7 @@ import type { Lineage } from '../metadata/lineage.js'
 import type { Standing, Standings } from '../metadata/standings.js'
 import { advanceHold, judgeCopy, leaderlessTerm } from './choose-source.js'
 import type { LineageChange } from './holds.js'
+import { endsBeforeArchive } from './old-replicas.js'
 import type { RecoverySources, StoppedDisk } from './sources.js'
 
 /** The copies on this machine: its own replicas, and those in data that was set aside. Calls must not overlap. */
@@ -89,6 +90,7 @@ export class LocalCopies {
     const { groups, memberId } = this.#context
     const origin = this.#sources.origin() ?? ''
     const replica = await groups.copyOf(groupId)
+    const archived = (await this.#sources.archivedEnds).get(groupId)
     const own = {
       memberId,
       origins: [origin],
@@ -100,7 +102,7 @@ export class LocalCopies {
       const copy = disk.copies.get(groupId)
       const usable = copy && judgeCopy(copy, disk, groupId, standing, origin)
       if (copy === undefined || usable === undefined) continue
-      const { offset, isWitness } = usable
+      const { offset } = usable
       const { untilMs, restoredTerm } = standing.lineage?.hold ?? {}
       const restored =
         copy.last.term === leaderlessTerm ? disk.standings?.get(groupId)?.lineage?.hold : undefined
@@ -114,6 +116,13 @@ export class LocalCopies {
       // A replica continues in place only as a whole.
       if ((isCut && source === '') || (copy.last.index === 0 && span.endOffset === 0)) continue
       if (untilMs !== undefined && source !== '' && hasAllExpired(span)) continue
+      // A replica that may be on an old disk vouches for nothing, unless it has taken later appends since.
+      const mayBeOld =
+        source === '' &&
+        standing.lineage?.hold !== undefined &&
+        endsBeforeArchive({ ...span, term: copy.last.term }, standing.lineage, archived) &&
+        span.lastMs <= (archived?.last?.dateMs ?? Number.POSITIVE_INFINITY)
+      const isWitness = usable.isWitness && !mayBeOld
       const ownTerm =
         (copy.last.term === leaderlessTerm ? restoredTerm : undefined) ??
         Math.max(copy.last.term, standing.placement.term)

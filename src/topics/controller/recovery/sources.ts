@@ -24,6 +24,19 @@ export interface SavedCopies {
   readonly source: RecordSource
 }
 
+/** How far a partition is archived. */
+export interface ArchivedEnd {
+  /** As `epochIdOf` names it. */
+  readonly epoch: string
+  /** The first term of its history. */
+  readonly term: number
+  readonly endOffset: number
+  readonly last?: { readonly dateMs: number } | undefined
+}
+
+/** Keyed by group ID. */
+export type ArchivedEnds = ReadonlyMap<bigint, ArchivedEnd>
+
 export interface BackupSource {
   /** Where the archived records of these partitions end, in their current epochs. Reads no records. */
   ends(wanted: Standings, signal: CancelSignal): Promise<ReadonlyMap<bigint, number>>
@@ -41,5 +54,7 @@ export interface RecoverySources {
   absent(): string[]
   /** This machine's earlier data, by the path to which it was set aside. */
   readDisks(): Promise<ReadonlyMap<string, StoppedDisk>>
+  /** What the backup had when this member restarted. Empty if that is unknown. Settles in bounded time, and never rejects. */
+  readonly archivedEnds: Promise<ArchivedEnds>
   readonly backup: BackupSource | undefined
 }
