@@ -95,6 +95,8 @@ describe.each([
         `role add "it's"`,
         `role grant-permission "it's" readwrite a/m z`,
         `user grant-role u "it's"`,
+        'role add root',
+        'user grant-role u root',
         'role grant-permission user:u readwrite a/key',
         'role grant-permission user:u write a/c/ --prefix',
         'role grant-permission user:u readwrite --from-key -- -x',
@@ -105,6 +107,7 @@ describe.each([
     const { code, out, err } = await run('user remove u --write a/')
     expect([code, out]).toEqual([1, ''])
     expect(err).toContain(`write from "a/m" to "z" through role "it's"`)
+    expect(err).toContain('write all keys through role "root"')
     const commands = [...err.matchAll(/run: (.*)/g)].map(([, command]) => command)
     shell(commands.slice(0, -1))
     expect((await run(commands.at(-1).replace('metastore ', ''))).code).toBe(0)

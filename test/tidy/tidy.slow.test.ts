@@ -175,6 +175,7 @@ const portable = [
   'src/base/errors/skipped-revisions.ts',
   'src/base/version.ts',
   'src/domain/keys/consumer-lag.ts',
+  'src/domain/keys/remaining-access.ts',
   'src/domain/keys/search-ranges.ts',
   'src/domain/keys/paging.ts',
   ...listFiles('src/client/rollout/state', () => true),
