@@ -2,6 +2,7 @@
 
 import { awaitBackup, checkBackup } from './backup-rules.js'
 import { cloneWithOwnUrl, moveBackup } from './moved-backup.js'
+import { startStranger, startTwin } from './neighbour.js'
 import { drillOnRetired } from './retired-machine.js'
 import { rebuild, rehearse } from './second-cluster.js'
 import type { Site } from './site.js'
@@ -39,6 +40,8 @@ export const backupSteps: Record<string, Step> = {
   'drill-on-copy': step(2, ['count'], drillOnCopy, 'backup'),
   'drill-on-retired': step(1, ['one'], drillOnRetired, 'backup'),
   'change-key': step(20, ['some'], changeKey, 'keys'),
+  twin: step(3, [], startTwin, 'backup'),
+  stranger: step(8, ['count'], startStranger, 'backup'),
   rehearse: step(1, [], rehearse, 'backup'),
   rebuild: step(4, ['count'], rebuild, 'keys'),
 }

@@ -18,6 +18,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (chosen.length > 0 && below(25) === 0) chosen.push('keys')
   if (below(3) > 0) chosen.push('auto')
   if (below(3) === 0) chosen.push('wal')
+  if (seed % 11 < 5 && chosen.includes('backup')) chosen.push('loopback')
   if (seed % 4 === 0) chosen.push('users')
   if (seed % 3 === 0) chosen.push('topics')
   if (seed % 5 < 2) chosen.push('programs')

@@ -17,12 +17,13 @@ import {
 import type { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile, writtenRange } from './backup.js'
 
-/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, users, topics, connected programs, and wrong clocks with `--to TIME`. */
+/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, loopback peer URLs, users, topics, connected programs, and wrong clocks with `--to TIME`. */
 export const features = [
   'backup',
   'keys',
   'auto',
   'wal',
+  'loopback',
   'users',
   'topics',
   'programs',
@@ -42,6 +43,10 @@ export type CommandResult = Partial<Recovery> & { readonly error?: Error }
 const tuning = { storage: { segmentBytes: 32 * 1024 } }
 
 export const machineNames = [...'abcde']
+
+export function loopbackHostOf(name: string): string {
+  return `127.0.0.${machineNames.indexOf(name) + 1}`
+}
 
 /** The machines of one cluster, by member name. Time must pass through its methods. */
 export class Site {
@@ -87,7 +92,8 @@ export class Site {
   }
 
   machine(name: string): SimulatedMachine {
-    return this.cluster.machine(this.#hosts.get(name) ?? name)
+    const firstHost = this.has('loopback') ? loopbackHostOf(name) : name
+    return this.cluster.machine(this.#hosts.get(name) ?? firstHost)
   }
 
   store(name: string) {
