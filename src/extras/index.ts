@@ -4,6 +4,7 @@ import type { MemberExtras } from '../member/extras.js'
 import type { OpenedData, ServingExtras } from '../member/open/open-data.js'
 import { ArchiveMemory } from './backup/archive-memory.js'
 import { Backups } from './backup/backups.js'
+import { probeIfWritable } from './backup/live-writer.js'
 import { backupOpener } from './backup/open-backup-target.js'
 import { readArchive } from './backup/read-archive.js'
 import { Fence } from './recovery/fence/fence.js'
@@ -27,6 +28,7 @@ export async function preloadExtras(): Promise<void> {
 export const extras: MemberExtras = {
   backupOpener,
   readArchive,
+  hasLiveWriter: probeIfWritable,
   resumeRecovery: async (...given) => (await loadRecovery()).resumeRecovery(...given),
   restoreArchive: async (options) => (await loadArchiveRestore()).restoreLatest(options),
   async restoreSnapshot(options) {

@@ -1,7 +1,7 @@
 // Why a member does not start, or stops, and what the operator can do.
 
 import { sep } from 'node:path'
-import { excerpt, shellWord } from '../base/encoding/quoting.js'
+import { excerpt, quote, shellWord } from '../base/encoding/quoting.js'
 import { type ErrorCode, errorCatalogue } from '../base/errors/error-catalogue.js'
 import { configurationError, MetastoreError } from '../base/errors/errors.js'
 import { toHexId } from '../base/ids.js'
@@ -145,6 +145,19 @@ export function otherClusterError(flags: Flags, voters: readonly ClusterMember[]
   return configurationError(
     `the backup is of a cluster that may still be running, and this member is not among its voters (${members.join(', ')}); ` +
       `give a new cluster its own --backup-directory, or run: ${addCommand(flags)}`,
+  )
+}
+
+export function lookalikeError(flags: Flags, { name }: ClusterMember): MetastoreError {
+  return configurationError(
+    `the backup belongs to member ${quote(name)}, and this member is ${quote(flags.name)}; ${advise('use-own-backup')}.\n` +
+      advise('recover-if-renamed', { command: recoverCommand(flags) }),
+  )
+}
+
+export function liveWriterError(): MetastoreError {
+  return configurationError(
+    `a running member still writes to the backup; ${advise('use-own-backup')}.\n${advise('replace-running-cluster')}`,
   )
 }
 

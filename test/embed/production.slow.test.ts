@@ -81,7 +81,7 @@ test('close cancels a rejoin', async () => {
   expect(onFatal).not.toHaveBeenCalled()
 })
 
-test('an empty server restores its backup instead of its seed', async () => {
+test('an empty server restores its own backup instead of its seed', async () => {
   await using folder = await temporaryFolder('embedded')
   const options = {
     dataDirectory: `${folder.path}/data`,
@@ -99,6 +99,9 @@ test('an empty server restores its backup instead of its seed', async () => {
     const response = await fetch(`http://${first.endpoints[0]}/metrics`)
     return (await response.text()).includes('metastore_archive_revision 3')
   })
+  const beside = { ...options, dataDirectory: `${folder.path}/beside` }
+  await expect(createMetastore({ ...beside, name: 'blog' })).rejects.toThrow('belongs to member')
+  await expect(createMetastore(beside)).rejects.toThrow('a running member still writes')
   await first.close()
   rmSync(options.dataDirectory, { recursive: true })
   await using second = await createMetastore(options)

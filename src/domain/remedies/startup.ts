@@ -14,6 +14,14 @@ export const startupRemedies = {
     text: ([variable, flag, authorities, update]) =>
       `If only members can reach the peer ports or use their addresses, start each member with \`${variable}\` or \`${flag}\`. Otherwise, use https peer URLs with \`${authorities}\`. An existing cluster must also record each new URL with \`${update}\`: to keep its quorum, follow "Switch to peer certificates" in docs/operations/tls-and-auth.md.`,
   }),
+  'use-own-backup': safe({
+    commands: () => ['--backup-directory'],
+    text: ([flag]) => `if this is a separate cluster, give it its own ${flag}`,
+  }),
+  'replace-running-cluster': destructive({
+    text: () =>
+      'If it replaces the running cluster, stop that for good, and start this member again',
+  }),
   'move-directories-away': destructive<'paths' | 'next'>({
     text: (_, { paths, next }) => `move ${paths} away, and ${next}`,
   }),

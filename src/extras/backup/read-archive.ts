@@ -12,7 +12,11 @@ import {
 import type { Target } from '../../archive/target/index.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { listsLookalikes } from '../../base/network/peer-address.js'
+import { advise } from '../../domain/remedies/advise.js'
+import type { MemberConfiguration } from '../../member/configuration/index.js'
 import type { FoundArchive } from '../../member/decide/facts.js'
+import { configuredMembers } from '../../member/decide/find-members.js'
 import type { Startup } from '../../member/startup.js'
 import { type ArchiveState, readArchiveState } from './archive-state.js'
 import { findLaterSnapshot, findOwnSnapshot } from './shared-target.js'
@@ -34,11 +38,7 @@ export async function readArchive(
     // An archive that the cluster no longer writes may be far older than its snapshots.
     if (continuous === undefined || !isTaken) {
       if (unmounted !== undefined) throw unmounted
-      const own = await findOwnSnapshot(configuration, target, signal)
-      if (own !== undefined) {
-        const message = `${location} has no continuous backup to restore, but ${own} may hold this cluster's data`
-        throw new MetastoreError('backup-not-found', message)
-      }
+      await requireNoOwnSnapshot(configuration, target, signal)
       // They may be this cluster's, from other addresses. If not, it would get no archive here.
       if (continuous !== undefined && catalogue.snapshots.length > 0) {
         const message = `${location} has no continuous backup, only snapshots that do not list this member; give a new cluster its own --backup-directory, or pass --backup-continuous=false`
@@ -46,8 +46,11 @@ export async function readArchive(
       }
       return { facts: { kind: 'empty', members } }
     }
+    const awaited = await awaitedMembers(target, catalogue, signal)
+    if (listsLookalikes(awaited, configuredMembers(configuration)))
+      await requireNoOwnSnapshot(configuration, target, signal)
     // Even an archive that cannot be restored can lead to a running member.
-    members.push(...(await awaitedMembers(target, catalogue, signal)))
+    members.push(...awaited)
     if (claim !== undefined) {
       throw new MetastoreError(
         'backup-failed',
@@ -80,6 +83,17 @@ export async function readArchive(
     const kind = error.code === 'backup-unreachable' ? 'unreachable' : 'unusable'
     return { facts: { kind, members, error } }
   }
+}
+
+async function requireNoOwnSnapshot(
+  flags: MemberConfiguration,
+  target: Target,
+  signal: AbortSignal,
+): Promise<void> {
+  const own = await findOwnSnapshot(flags, target, signal)
+  if (own === undefined) return
+  const message = `${target.locate()} has no continuous backup to restore, but ${own} may hold this cluster's data; ${advise('use-own-backup')}`
+  throw new MetastoreError('backup-not-found', message)
 }
 
 /** A successor can change its members before it has a base, and they may still be running. */

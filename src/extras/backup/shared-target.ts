@@ -2,11 +2,14 @@
 
 import {
   type Catalogue,
+  inParallel,
   lastActiveMs,
+  latestTimelines,
   listRestores,
   pendingSuccessor,
   readCatalogue,
   readClaim,
+  readLatestMembers,
   type Timeline,
 } from '../../archive/format/index.js'
 import { listBackups, listLatestSnapshots, listOwnedAlike } from '../../archive/snapshots/index.js'
@@ -14,8 +17,9 @@ import { openObject, type Target } from '../../archive/target/index.js'
 import { findOwnBases } from '../../archive/writer/index.js'
 import { hasCode } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { isAt } from '../../base/network/peer-address.js'
-import { advertisedPeerUrls, type MemberConfiguration } from '../../member/configuration/index.js'
+import { listsAny, listsLookalikes } from '../../base/network/peer-address.js'
+import type { MemberConfiguration } from '../../member/configuration/index.js'
+import { configuredMembers } from '../../member/decide/find-members.js'
 import type { OpenedData } from '../../member/open/open-data.js'
 import { EtcdSnapshot } from '../../store/backup/index.js'
 
@@ -84,9 +88,10 @@ export async function isSharedTarget(
   // A restored cluster is a new owner, so the backups that it came from look foreign too.
   const isRestored = owner.standing.restoredRevision > 0
   if (isRestored || backups.every(({ state }) => state !== 'saved')) {
-    const { timelines } = await readCatalogue(target, signal)
+    const catalogue = await readCatalogue(target, signal)
+    if (await isOfLookalike(configuration, target, catalogue, signal)) return true
     const ids = [
-      ...timelines.map((each) => each.clusterId),
+      ...catalogue.timelines.map((each) => each.clusterId),
       ...(await listRestores(target, signal)).map((each) => toHexId(each.clusterId)),
     ]
     if (ids.includes(toHexId(clusterId))) return false
@@ -96,6 +101,22 @@ export async function isSharedTarget(
     if (!(await listsMembers(configuration, target, snapshot, signal).catch(unlessLocked)))
       return true
   return false
+}
+
+/** Whether the archive is of a cluster that has only its local addresses, and so its ID, in common with this one. */
+async function isOfLookalike(
+  flags: MemberConfiguration,
+  target: Target,
+  catalogue: Catalogue,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const lists = await inParallel(latestTimelines(catalogue), signal, (each, signal) =>
+    readLatestMembers(target, each, signal),
+  )
+  return listsLookalikes(
+    lists.flatMap((list) => list ?? []),
+    configuredMembers(flags),
+  )
 }
 
 /** Another cluster may have changed its key. */
@@ -111,11 +132,9 @@ async function listsMembers(
   name: string,
   signal: AbortSignal,
 ): Promise<boolean | undefined> {
-  const listed = flags.initialCluster.flatMap(({ peerUrls }) => peerUrls)
-  const urls = [...advertisedPeerUrls(flags), ...listed]
   try {
     const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
-    return (await snapshot.cluster()).members.some((each) => isAt(each, urls))
+    return listsAny((await snapshot.cluster()).members, configuredMembers(flags))
   } catch (error) {
     if (hasCode(error, 'data-corrupt')) return undefined
     throw error

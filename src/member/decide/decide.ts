@@ -3,13 +3,14 @@ import { MetastoreError } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { peerTimeouts } from '../../consensus/peers/index.js'
 import { DataCopies } from '../data-directory/data-copies.js'
+import { liveWriterError, restoreError } from '../errors.js'
 import type { ConnectedStartup, Start } from '../startup.js'
 import { requestReplacement } from './ask-peers.js'
 import { checkExposure } from './check-exposure.js'
 import type { Inquiry } from './inquiry.js'
 import { findLostIds, planStart } from './plan-start.js'
 import { directoryOf } from './read-disk.js'
-import { awaitResponses, copyOriginOf, type StartPlan, type Wait } from './start-plan.js'
+import { awaitResponses, copyOriginOf, reject, type StartPlan, type Wait } from './start-plan.js'
 
 export const pollIntervalMs = 100
 /** Time for the others to collect this member's offer, and so to fail for the same reason. */
@@ -53,14 +54,27 @@ export async function decide(
   }
 }
 
+async function planWithLatestArchive(
+  { configuration, environment: { logger, signal } }: ConnectedStartup,
+  inquiry: Inquiry,
+): Promise<StartPlan> {
+  const first = planStart(inquiry.facts)
+  const isRestore = first.kind === 'restore'
+  if (!configuration.restoreIfEmpty || (!isRestore && first.kind !== 'create')) return first
+  // Names and addresses do not tell a lost disk from a second cluster with the same flags.
+  if (isRestore) logger.info('checking that no running member writes to the backup')
+  const hasLiveWriter = isRestore && (await abortable(inquiry.hasLiveWriter(), signal))
+  // A member may have archived more between the last read and its loss.
+  await abortable(inquiry.readArchive(), signal)
+  const plan = planStart(inquiry.facts)
+  if (plan.kind !== 'restore') return plan
+  if (!isRestore) return awaitResponses
+  return hasLiveWriter ? reject(restoreError(liveWriterError())) : plan
+}
+
 async function planAndRemember(startup: ConnectedStartup, inquiry: Inquiry): Promise<StartPlan> {
-  const { configuration, environment, markers } = startup
-  let plan = planStart(inquiry.facts)
-  if (configuration.restoreIfEmpty && (plan.kind === 'restore' || plan.kind === 'create')) {
-    // A member may have archived more between the last read and its loss.
-    await abortable(inquiry.readArchive(), environment.signal)
-    plan = planStart(inquiry.facts)
-  }
+  const { markers } = startup
+  const plan = await planWithLatestArchive(startup, inquiry)
   const { facts } = inquiry
   const location = directoryOf(startup)
   if (facts.disk.kind === 'empty' || facts.disk.kind === 'lost') {

@@ -2,14 +2,12 @@
 
 import type { ArchivedMember } from '../../archive/format/index.js'
 import { initialMemberId } from '../../base/ids.js'
-import { isAt } from '../../base/network/peer-address.js'
+import { type Addressed, isAt, isLookalike } from '../../base/network/peer-address.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 import { advertisedPeerUrls } from '../configuration/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { JoinRecord } from '../data-directory/recovery-record.js'
 import type { PeerFacts, PeerWithData, StartFacts } from './facts.js'
-
-export type Addressed = Pick<ClusterMember, 'name' | 'peerUrls'>
 
 /**
  * A member is known by its address, because many clusters share names. After a move, some of its flags
@@ -27,6 +25,32 @@ export function findSelf<Member extends ClusterMember>(
       (each) => each.name === flags.name && (each.id === initialId || isAt(each, urls)),
     ) ?? members.find((each) => isAt(each, initial))
   )
+}
+
+/** This member's entry in a backup. Unlike a peer that responds, that may come from any machine. */
+export function findArchivedSelf<Member extends ClusterMember>(
+  flags: MemberConfiguration,
+  members: readonly Member[],
+): Member | undefined {
+  return findSelf(
+    flags,
+    members.filter((each) => !isLookalike(each, initialSelf(flags))),
+  )
+}
+
+/** The archive's voter that has this member's local address and another name, unless this member is listed too. */
+export function findLookalike({ flags, archive }: StartFacts): ArchivedMember | undefined {
+  if (findArchivedSelf(flags, archive.members) !== undefined) return undefined
+  return startedVotersOf(archive.members).find((each) => isLookalike(each, initialSelf(flags)))
+}
+
+function initialSelf({ name, initialAdvertisePeerUrls }: MemberConfiguration): Addressed {
+  return { name, peerUrls: initialAdvertisePeerUrls }
+}
+
+/** This member, and those of `--initial-cluster`. */
+export function configuredMembers(flags: MemberConfiguration): Addressed[] {
+  return [{ name: flags.name, peerUrls: advertisedPeerUrls(flags) }, ...flags.initialCluster]
 }
 
 /** This member's entry in a peer's member list. */
@@ -72,7 +96,7 @@ export function peersToAsk(facts: StartFacts): Addressed[] {
     self === undefined ? [] : members.filter((each) => !isAt(each, self.peerUrls))
   return [
     ...listedPeers(flags),
-    ...besides(findSelf(flags, archive.members), archive.members),
+    ...besides(findArchivedSelf(flags, archive.members), archive.members),
     ...peersWithData(facts).flatMap((peer) => besides(selfAt(facts, peer), peer.members)),
   ]
 }

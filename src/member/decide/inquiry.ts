@@ -1,5 +1,6 @@
 import type { Target } from '../../archive/target/index.js'
 import { CancelSource, toAbortSignal } from '../../base/async/cancel-signal.js'
+import { invariant } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import {
   backedOffMs,
@@ -21,6 +22,8 @@ export interface InquiryExtras {
     target: Target,
     signal: AbortSignal,
   ) => Promise<FoundArchive>
+  /** Whether a cluster still writes to the archive. Takes about 8 s if none does. */
+  readonly hasLiveWriter: (target: Target, environment: Startup['environment']) => Promise<boolean>
 }
 
 /**
@@ -104,6 +107,13 @@ export class Inquiry {
     this.#archiveRead = read
     this.archive = found
     this.#changed.abort(undefined)
+  }
+
+  /** @throws `backup-unreachable` or `backup-key` */
+  async hasLiveWriter(): Promise<boolean> {
+    const { backupTarget, environment } = this.#startup
+    invariant(backupTarget !== undefined, 'a restore has a target')
+    return this.#extras.hasLiveWriter(backupTarget, { ...environment, signal: this.#reading })
   }
 
   /** Cancels all requests, and closes their connections. Idempotent. */

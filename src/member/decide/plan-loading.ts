@@ -2,21 +2,27 @@
 
 import { type Abandonment, newFlagsOf, newUrlOf } from '../../archive/format/index.js'
 import { isS3Url } from '../../archive/target/index.js'
-import type { MetastoreError } from '../../base/errors/errors.js'
+import { invariant, type MetastoreError } from '../../base/errors/errors.js'
 import { majorityOf } from '../../base/majority.js'
-import { isAt } from '../../base/network/peer-address.js'
+import { type Addressed, isListedAs, listsAny } from '../../base/network/peer-address.js'
 import { hintFor } from '../../domain/problems/kinds.js'
 import { advise } from '../../domain/remedies/advise.js'
 import { SeedOffer } from '../../wire/index.js'
 import type { ClusterMember, MemberIdentity } from '../data-directory/member-identity.js'
-import { otherClusterError, restoreError, startError, withManualRestore } from '../errors.js'
+import {
+  lookalikeError,
+  otherClusterError,
+  restoreError,
+  startError,
+  withManualRestore,
+} from '../errors.js'
 import { problemWithEtcdOffers } from '../etcd/etcd-offers.js'
 import { recoverCommand } from '../recover-command.js'
 import { type ArchiveFacts, type DiskFacts, identityFromFlags, type StartFacts } from './facts.js'
 import {
-  type Addressed,
   factsOf,
-  findSelf,
+  findArchivedSelf,
+  findLookalike,
   listedPeers,
   peersToAsk,
   startedVotersOf,
@@ -43,8 +49,11 @@ export function mayRestore({ flags, disk, archive, recovery }: StartFacts): bool
 }
 
 /** What this member could load. Undefined while it cannot tell. */
-export function ownOffer({ flags, disk, archive }: StartFacts): SeedOffer | undefined {
+export function ownOffer(facts: StartFacts): SeedOffer | undefined {
+  const { flags, disk, archive } = facts
   if (disk.kind === 'etcd') return disk.offer
+  // Any offer would pass for that of the archive's voter at this address.
+  if (findLookalike(facts) !== undefined) return undefined
   if (archive.kind === 'empty') return SeedOffer.create()
   if (archive.kind === 'restorable') return SeedOffer.create({ appliedIndex: archive.revision })
   // Unlike a bucket, a directory may be this member's own, and hold more than the others see.
@@ -60,9 +69,11 @@ export function planRestore(facts: StartFacts): StartPlan {
     const hint = 'check --backup-directory and its credentials'
     return { kind: 'wait', reason, missing: [archive.error.message], hint }
   }
+  const lookalike = findLookalike(facts)
+  if (lookalike !== undefined) return reject(restoreError(lookalikeError(flags, lookalike)))
   const voters = startedVotersOf(archive.members)
   const members = membersToRestore(facts, voters)
-  const self = findSelf(flags, members)
+  const self = findArchivedSelf(flags, members)
   if (archive.kind !== 'restorable' || self === undefined) {
     const cause = 'error' in archive ? archive.error : otherClusterError(flags, voters)
     const error = restoreError(withManualRestore(cause, flags))
@@ -75,6 +86,8 @@ export function planRestore(facts: StartFacts): StartPlan {
       : reject(error)
   }
   if (archive.abandoned !== undefined) return awaitNewUrl(facts, archive.abandoned)
+  const isIncluded = (voter: ClusterMember) => members.includes(voter) || listsAny([voter], members)
+  invariant(voters.every(isIncluded), "a restore includes each of the archive's voters")
   const others = members.filter((each) => each !== self)
   // An offer with a membership ID is for etcd's files, which may be newer than the archive. It blocks the restore.
   const missing = unlessOffering(facts, others, (offer) => !offer?.membershipId)
@@ -124,12 +137,11 @@ function membersToRestore(
   if (archive.kind !== 'restorable' || archive.clusterId === clusterId) return voters
   const listed = initialMembers.map((member) => ({
     ...member,
-    id: voters.find((voter) => isAt(voter, member.peerUrls))?.id ?? member.id,
+    id: voters.find((voter) => isListedAs(voter, member))?.id ?? member.id,
   }))
-  const urls = listed.flatMap(({ peerUrls }) => peerUrls)
   // --replace overrides the configured state.
   const mayBeNew = flags.initialClusterState === 'new' || flags.replacedMember !== ''
-  const isComplete = mayBeNew && voters.every((each) => isAt(each, urls))
+  const isComplete = mayBeNew && voters.every((each) => listsAny([each], listed))
   const areAllEmpty = unlessOffering(facts, listedPeers(flags), () => true).length === 0
   const isAwaited =
     waitedMs < newMemberGraceMs || listed.length - voters.length >= majorityOf(listed.length)

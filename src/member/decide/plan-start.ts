@@ -13,6 +13,7 @@ import { recoverCommand } from '../recover-command.js'
 import { identityFromFlags, type PeerWithData, type StartFacts } from './facts.js'
 import {
   factsOf,
+  findArchivedSelf,
   findSelf,
   haveAllResponded,
   listedPeers,
@@ -195,7 +196,7 @@ function planCreation(facts: StartFacts): StartPlan {
   if (initialClusterState === 'existing') return reject(noPeersError())
   const voters = startedVotersOf(facts.archive.members)
   if (
-    findSelf(flags, voters) &&
+    findArchivedSelf(flags, voters) &&
     majorityOf(flags.initialCluster.length) < majorityOf(voters.length)
   ) {
     const hint = `start them, or give a new cluster its own --backup-directory.\n${advise('recover-if-others-lost', { command: recoverCommand(flags) })}`

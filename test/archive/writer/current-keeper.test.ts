@@ -18,6 +18,7 @@ import { chooseStartingPoint } from '../../../src/archive/writer/starting-point.
 import { chooseRunningTimeline } from '../../../src/extras/backup/choose-timeline.js'
 import { readArchive } from '../../../src/extras/backup/read-archive.js'
 import { recordParent } from '../../../src/extras/backup/restore/restore-parent.js'
+import { clusterFlags, configurationOf } from '../../sim/world/machine.js'
 import { hourMs, id, position, SampleArchive } from '../format/sample-archive.js'
 
 const { signal } = new AbortController()
@@ -85,11 +86,8 @@ class Archive extends SampleArchive {
 
   /** What `--restore-if-empty` finds. */
   read() {
-    return readArchive(
-      { configuration: { backups: { continuous: {} } }, environment: {} },
-      this,
-      signal,
-    )
+    const configuration = configurationOf([...clusterFlags('a', ['a']), '--backup-directory=/b'])
+    return readArchive({ configuration, environment: {} }, this, signal)
   }
 
   async found() {

@@ -10,7 +10,7 @@ const liveKeys = 10_000
 /** With `--seconds 10`, this is a week of one write per second. */
 const revisionsPerSecond = 60_480
 
-/** Compares an automatic restore, which keeps the history, with `snapshot restore` and a start, which drop it. */
+/** Compares an automatic restore, which keeps the history and first waits 8 s for a live writer, with `snapshot restore` and a start, which drop it. */
 export function historyRestoreStep({ measureSeconds }: RunTime, flagsOf): Step<Setup> {
   const revisions = Math.round(revisionsPerSecond * measureSeconds)
   const name = `restore with a history of ${revisions.toLocaleString('en-US')} revisions`

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
+import { probeForWriter } from '../../../src/extras/backup/live-writer.js'
 import * as rehearsals from '../../../src/extras/backup/monitor/rehearse.js'
-import { probeForWriter } from '../../../src/extras/recovery/recover/look-backup.js'
 import { recordsPathOf } from '../../../src/topics/backup/index.js'
 import { bytes } from '../../support/requests.js'
 import { peerUrlOf, SimulatedCluster } from '../simulated-cluster.js'

@@ -7,6 +7,8 @@ const names = ['a', 'b', 'c']
 /** It has the lowest ID. */
 const loader = 'c'
 const key = bytes('key')
+/** Includes the wait for a live writer. */
+const restoreMs = 14_000
 
 /** A cluster whose one key is archived. */
 async function backedUp() {
@@ -46,7 +48,7 @@ test('one member restores, once all are known to be empty', async () => {
   expect([serving(), restores()]).toEqual([[], 0])
   expect(cluster.logs('a').at(-1).fields.missing).toEqual([expect.stringMatching(/^b: /)])
   cluster.launch('b')
-  await run(5000)
+  await run(restoreMs)
   expect([await values(), restores(), problems()]).toEqual([kept, 1, []])
 })
 
@@ -65,7 +67,7 @@ test('a member that still has data prevents the restore', async () => {
   cluster.wipeDisk('a')
   cluster.kill('b')
   for (const name of names) cluster.launch(name)
-  await run(5000)
+  await run(restoreMs)
   expect([restores(), serving()]).toEqual([1, names])
 })
 
@@ -91,7 +93,7 @@ test('the others neither serve nor bootstrap while the loader is down', async ()
   await run(15_000)
   expect(serving()).toEqual([])
   cluster.launch(loader)
-  await run(5000)
+  await run(restoreMs)
   expect(await values()).toEqual(kept)
 })
 
@@ -106,6 +108,6 @@ test('without the flag, an empty cluster reports its backup, which the flag then
   const logs = names.flatMap((name) => cluster.logs(name))
   expect(logs.filter(({ level }) => level === 'error')).toHaveLength(1)
   comeBackEmpty()
-  await run(5000)
+  await run(restoreMs)
   expect([await values(), problems()]).toEqual([kept, []])
 })

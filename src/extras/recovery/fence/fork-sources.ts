@@ -5,12 +5,11 @@ import {
   recoveredKey,
 } from '../../../archive/format/index.js'
 import { type CancelSignal, toAbortSignal } from '../../../base/async/cancel-signal.js'
-import { isAt } from '../../../base/network/peer-address.js'
+import { type Addressed, isAt } from '../../../base/network/peer-address.js'
 import { withDeadline } from '../../../base/time/clock.js'
 import { isPeerUrl } from '../../../consensus/peers/index.js'
 import { advertisedPeerUrls } from '../../../member/configuration/index.js'
 import { openDescriber } from '../../../member/decide/ask-peers.js'
-import type { Addressed } from '../../../member/decide/find-members.js'
 import type { PeerHost } from '../../../member/peers/peer-host.js'
 import type { IdentifiedStartup } from '../../../member/startup.js'
 import { reportedHistory } from '../ancestry/peer-history.js'

@@ -4,6 +4,7 @@ import {
   findAbandonment,
   type History,
   latestTimelines,
+  listBaseSnapshots,
   listRestores,
   originsOf,
   type Point,
@@ -14,7 +15,6 @@ import {
   readAllRecovered,
   readAncestry,
   readCatalogue,
-  readCurrent,
   readLatestMembers,
   readOffers,
   readTerms,
@@ -22,13 +22,12 @@ import {
   type Timeline,
   timelineAncestryKey,
   unforkedId,
-  writeCurrent,
 } from '../../../archive/format/index.js'
 import { timeAfterEnd } from '../../../archive/replay/index.js'
 import { openObject, type Target } from '../../../archive/target/index.js'
 import type { FileSystem } from '../../../base/disk/file-system.js'
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
-import { pause } from '../../../base/time/clock.js'
+import { type Addressed, listsAny, listsLookalikes } from '../../../base/network/peer-address.js'
 import type { MemberEnvironment } from '../../../member/environment.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { recordsPathOf, SavedTopics } from '../../../topics/backup/index.js'
@@ -41,18 +40,16 @@ import type { BackupFacts, Contents, NamedSource } from './facts.js'
 
 type Environment = Pick<MemberEnvironment, 'clock' | 'disk' | 'signal'>
 
-/** A writer reads the record of the current timeline every 5 s. */
-const writerResponseMs = 8000
-const pollMs = 500
-
 /**
  * Reads the latest state of the configured backup. A failure is a finding.
  * @param ownClusterId is that of the local data. Default: the backup's.
+ * @param known are the members of the configuration and the local data
  */
 export async function lookAtBackup(
   target: Target,
   { disk, signal }: Environment,
   ownClusterId: bigint | undefined,
+  known: readonly Addressed[],
 ): Promise<BackupFacts> {
   let found: Omit<BackupFacts, 'kind'> = { location: target.locate(), members: [] }
   try {
@@ -81,9 +78,16 @@ export async function lookAtBackup(
       claim: claim && { ...claim, isPending: pendingClaim(catalogue) !== undefined },
       members: await membersOf(target, catalogue, signal),
       hasRecords: await hasRecords(target, signal),
-      snapshot: await newestSnapshot(target, catalogue, signal),
     }
+    const newest = await newestSnapshot(target, catalogue, known, signal)
+    found = { ...found, snapshot: newest?.facts }
     if (unmounted !== undefined) throw unmounted
+    // A renamed member has no scheduled snapshots under its new name, so the archive is another cluster's.
+    if (newest && listsLookalikes(found.members, known) && listsAny(newest.members, known)) {
+      const { location, hasRecords = false, snapshot } = found
+      if (!(await listBaseSnapshots(target, signal)).has(newest.name))
+        return { kind: 'empty', location, members: [], hasRecords, snapshot }
+    }
     if (!isUsed) return { ...found, kind: 'empty' }
     const memberIds = found.members.map(({ id }) => id)
     const begun = awaitingFirstBase(catalogue)
@@ -205,26 +209,6 @@ async function lastWriteMsOf(snapshot: EtcdSnapshot): Promise<number> {
   return timeMs
 }
 
-/** Contests the current timeline, which even an idle writer responds to. That changes no restore. */
-export async function probeForWriter(
-  target: Target,
-  { clock, signal }: Omit<Environment, 'disk'>,
-): Promise<boolean> {
-  const startMs = clock.nowMs()
-  const { current } = await readCatalogue(target, signal)
-  if (current?.timeline === undefined) return false
-  // The writer reads the catalogue too, before it responds.
-  const patienceMs = writerResponseMs + 2 * (clock.nowMs() - startMs)
-  await writeCurrent(target, { ...current, isContested: true }, signal)
-  const endMs = clock.nowMs() + patienceMs
-  while (clock.nowMs() < endMs) {
-    await pause(clock, pollMs, signal)
-    if (!(await readCurrent(target, signal))?.isContested) return true
-  }
-  // The mark stays: another run would take its removal for a writer's response.
-  return false
-}
-
 async function hasRecords(target: Target, signal: AbortSignal | undefined): Promise<boolean> {
   const names = new Set(await target.list('', { signal }))
   return [...names].some((name) => names.has(recordsPathOf(name)))
@@ -244,20 +228,32 @@ async function membersOf(
   return members
 }
 
+interface FoundSnapshot {
+  readonly name: string
+  readonly members: readonly Addressed[]
+  readonly facts: BackupFacts['snapshot']
+}
+
+/** That of a lookalike is the last resort, because the members may have been renamed. */
 async function newestSnapshot(
   target: Target,
   { snapshots }: Catalogue,
+  known: readonly Addressed[],
   signal: AbortSignal | undefined,
-): Promise<BackupFacts['snapshot']> {
+): Promise<FoundSnapshot | undefined> {
+  let lookalike: FoundSnapshot | undefined
   for (const { name, dateMs } of snapshots.toReversed()) {
     try {
-      const { revision } = await EtcdSnapshot.open(await openObject(target, name, { signal }))
-      return { location: target.locate(name), revision, dateMs }
+      const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
+      const { members } = await snapshot.cluster()
+      const facts = { location: target.locate(name), revision: snapshot.revision, dateMs }
+      if (!listsLookalikes(members, known)) return { name, members, facts }
+      lookalike ??= { name, members, facts }
     } catch (error) {
       if (!hasCode(error, 'data-corrupt', 'backup-not-found')) throw error
     }
   }
-  return undefined
+  return lookalike
 }
 
 function clusterIdOf({ clusterId }: Timeline): bigint {

@@ -6,6 +6,7 @@ import {
   type Plan,
   planRestore,
   readCatalogue,
+  readLatestMembers,
   snapshotDateMs,
   unforkedId,
 } from '../../../archive/format/index.js'
@@ -19,8 +20,8 @@ import {
   type Target,
 } from '../../../archive/target/index.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import { isAt } from '../../../base/network/peer-address.js'
-import { advertisedPeerUrls } from '../../../member/configuration/index.js'
+import { type Addressed, isAt, listsLookalikes } from '../../../base/network/peer-address.js'
+import { configuredMembers } from '../../../member/decide/find-members.js'
 import { EtcdSnapshot } from '../../../store/backup/index.js'
 import { decodeAccess, type KeyValueState, withRemovedNames } from '../../../store/mvcc/index.js'
 import { SavedTopics } from '../../../topics/backup/index.js'
@@ -45,11 +46,11 @@ import { countSeedLosses } from './plan-losses.js'
 import { isReturn, returnLosses, showsTopics } from './record-losses.js'
 import { fitsInMemory, withScratch } from './scratch.js'
 
-type Addressed = { readonly id?: bigint; readonly peerUrls: readonly string[] }
+type Kin = Addressed & { readonly id?: bigint }
 
 type Findings = {
   /** The members of the source and of this cluster. A snapshot with none of them is another cluster's. */
-  readonly kin: readonly Addressed[]
+  readonly kin: readonly Kin[]
   readonly others: AccessState[]
   readonly unread: string[]
   readonly blocked: string[]
@@ -138,10 +139,8 @@ export class SourceReview {
     return replayed?.contents ?? contentsOf(backup.history)
   }
 
-  #kin(members: readonly Addressed[]): Addressed[] {
-    const { configuration } = this.#run
-    const own = { peerUrls: advertisedPeerUrls(configuration) }
-    return [...members, own, ...configuration.initialCluster]
+  #kin(members: readonly Kin[]): Kin[] {
+    return [...members, ...configuredMembers(this.#run.configuration)]
   }
 
   async #look(facts: RecoveryFacts, plan: SeedPlan): Promise<AccessFacts> {
@@ -225,11 +224,15 @@ export class SourceReview {
     await this.#attempt(found, label, async () => {
       const catalogue = await readCatalogue(target, signal)
       const timelines = new Set(skipsEnds ? [] : latestTimelines(catalogue))
-      if (source) timelines.add(planRestore(catalogue, source.point, source.timeline).timeline)
-      for (const { id, periods, unreadable } of timelines) {
+      const named = source && planRestore(catalogue, source.point, source.timeline).timeline
+      if (named) timelines.add(named)
+      for (const timeline of timelines) {
+        const { id, periods, unreadable } = timeline
         if (periods.length === 0 && unreadable === undefined) continue
         const name = `the end of ${timelines.size > 1 ? `timeline ${id} of ` : ''}${label}`
         await this.#attempt(found, name, async () => {
+          const members = (await readLatestMembers(target, timeline, signal)) ?? []
+          if (timeline !== named && listsLookalikes(members, found.kin)) return
           const plan = planRestore(catalogue, { kind: 'latest' }, id)
           const state = await this.#replay(target, catalogue, plan)
           const { contents } = state
@@ -252,9 +255,10 @@ export class SourceReview {
         const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
         const { auth, revision } = snapshot
         const { members } = await snapshot.cluster()
-        const isKin = ({ id, peerUrls }: Addressed) =>
+        const isKin = ({ id, peerUrls }: Kin) =>
           members.some((each) => each.id === id || isAt(each, peerUrls))
         if (members.length > 0 && !found.kin.some(isKin)) return true
+        if (listsLookalikes(members, found.kin)) return true
         // It has no history, so only its revision shows that a later restore has replaced it.
         if (found.others.some((each) => each.revision > revision)) return false
         if (!this.#read.has(label)) await snapshot.checkChecksum()

@@ -7,6 +7,7 @@ import {
   advertisedPeerUrls,
   type MemberConfiguration,
 } from '../../../member/configuration/index.js'
+import { configuredMembers } from '../../../member/decide/find-members.js'
 import type { MemberEnvironment, MemberTls } from '../../../member/environment.js'
 import { peerConnectionOptions } from '../../../member/peers/peer-connections.js'
 import type { ArchiveRestoreOptions } from '../../backup/restore/restore-archive.js'
@@ -76,7 +77,9 @@ export async function lookAtConfigured(
 ): Promise<RecoveryFacts['backup']> {
   if (configured === undefined) return undefined
   const [clusterId] = storedClusterIds(own)
-  const found = await lookAtBackup(configured, environment, clusterId)
+  const stored = own.local.kind === 'data' ? own.local.members : []
+  const known = [...configuredMembers(configuration), ...stored]
+  const found = await lookAtBackup(configured, environment, clusterId, known)
   const continuous = configuration.backups?.continuous
   const isSource =
     source === undefined ||

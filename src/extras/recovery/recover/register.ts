@@ -6,12 +6,12 @@ import {
   writeOffer,
 } from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
-import { isAccessFailure, isTargetUnavailable } from '../../../archive/target/index.js'
+import { isAccessFailure } from '../../../archive/target/index.js'
 import type { SeedRecord } from '../../../member/data-directory/recovery-record.js'
 import type { MemberEnvironment } from '../../../member/environment.js'
+import { probeForWriter, probeIfWritable } from '../../backup/live-writer.js'
 import type { Machine } from '../ancestry/offers.js'
 import type { RecoveryFacts } from './facts.js'
-import { probeForWriter } from './look-backup.js'
 import type { SeedPlan } from './plan.js'
 
 /** What a run writes to the continuous backup for the other machines. A failure is a finding. */
@@ -64,10 +64,7 @@ export class Register {
     const probe = (target: Target) => probeForWriter(target, this.#environment)
     if (facts.backup?.isContinuous) return (await this.#write(facts, probe)) === true
     if (this.#target === undefined || source !== 'backup' || facts.named) return false
-    return probe(this.#target).catch((error: unknown) => {
-      if (!isAccessFailure(error) || isTargetUnavailable(error)) throw error
-      return false
-    })
+    return probeIfWritable(this.#target, this.#environment)
   }
 
   async #write<T>(
