@@ -49,8 +49,8 @@ spec:
       automountServiceAccountToken: false
       # A service named etcd would otherwise set ETCD_* variables.
       enableServiceLinks: false
-      # The longest that the preStop hook can keep a member running.
-      terminationGracePeriodSeconds: 3600
+      # The longest that the preStop hook can keep a member running. docs/operations/kubernetes.md explains the value.
+      terminationGracePeriodSeconds: 600
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -71,6 +71,8 @@ spec:
         - name: metastore
           # No image is published: build deploy/Dockerfile and push it to your registry.
           image: registry.example.com/metastore
+          # Kills a hung member 30 s after SIGTERM, since probes no longer run in a deleted pod. The 100 years stand for no limit.
+          command: [timeout, --foreground, --kill-after=30s, 36500d, metastore]
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -116,24 +118,33 @@ spec:
                     const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
                     const isReady = (url) =>
                       fetch(url, { signal: AbortSignal.timeout(3000) }).then(({ ok }) => ok, () => false)
-                    let stopAt = Date.now() + 5000
+                    const note = 'Not stopping yet: the quorum needs this member. Repair or delete the pod that is not ready. To stop anyway, run "touch /tmp/stop" in this pod.\n'
+                    // Held pods take turns by the clock, so that each sees whether another has stopped.
+                    // They poll every 4 s, and every other poll is one pod's turn.
+                    const pollMs = 4000
                     let isHeld = false
-                    while (Date.now() < stopAt && !fs.existsSync('/tmp/stop')) {
+                    let last
+                    while (!fs.existsSync('/tmp/stop')) {
+                      const now = Date.now()
                       const ready = await Promise.all(urls.map(isReady))
                       const others = ready.filter((yes, at) => yes && at !== own).length
-                      if (others >= quorum && !isHeld) {
+                      const role = others >= quorum ? 'spare' : ready[own] && others > 0 ? 'needed' : 'useless'
+                      if (role !== last?.role) last = { role, since: now }
+                      if (role === 'needed') {
+                        if (!isHeld) await fs.promises.appendFile('/proc/1/fd/2', note).catch(() => {})
+                        isHeld = true
+                      } else if (isHeld) {
+                        const isTurn = Math.round(now / pollMs) % (2 * urls.length) === 2 * own
+                        // A member that returns may be cached under its old address for another 30 s.
+                        if (now - last.since > 30000 && (isTurn || role === 'useless')) break
+                      } else if (role === 'spare') {
                         // Pods that are deleted together must all see the cluster before the first one stops.
                         await sleep(5000)
                         break
+                      } else if (Date.now() - last.since >= 5000) {
+                        break
                       }
-                      if (ready[own] && others > 0 && others < quorum) {
-                        // A member that returns may be cached under its old address for another 30 s.
-                        stopAt = Date.now() + 35000
-                        const note = 'Not stopping yet: the quorum needs this member. Repair or delete the pod that is not ready. To stop anyway, run "touch /tmp/stop" in this pod.\n'
-                        if (!isHeld) await fs.promises.appendFile('/proc/1/fd/2', note).catch(() => {})
-                        isHeld = true
-                      }
-                      await sleep(1000)
+                      await sleep(isHeld ? pollMs - (Date.now() % pollMs) : 1000)
                     }
                   - http://metastore-0.metastore-members:2381/readyz
                   - http://metastore-1.metastore-members:2381/readyz
@@ -150,7 +161,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
-            # A member that hangs must not get the pod's hour.
+            # A member that hangs must not get the pod's whole grace period.
             terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }

@@ -156,7 +156,7 @@ function upgradeTests(): void {
     const pod = spec.template.spec
     pod.containers[0].env = expect.arrayContaining(pod.containers[0].env)
     pod.containers[0].readinessProbe.initialDelaySeconds = 35
-    pod.terminationGracePeriodSeconds = 3600
+    pod.terminationGracePeriodSeconds = 600
     expect(await installed()).toMatchObject({ metadata: { uid: metadata.uid }, spec })
     expect(await services()).toEqual(oldServices)
 

@@ -102,7 +102,7 @@ export class Pods implements AsyncDisposable {
     const options = this.#process(ordinal, [...command, ...args])
     this.#running.set(
       ordinal,
-      await StartedProcess.start({ ...options, readyText, readyTimeoutMs: 90_000 }),
+      await StartedProcess.start({ ...options, group: true, readyText, readyTimeoutMs: 90_000 }),
     )
   }
 

@@ -113,6 +113,11 @@ securityContext:
 {{- end }}
 {{- end }}
 
+{{/* Kills a hung member 30 s after SIGTERM, since probes no longer run in a deleted pod. The 100 years stand for no limit. */}}
+{{- define "metastore.command" -}}
+timeout --foreground --kill-after=30s 36500d metastore
+{{- end }}
+
 {{/*
 The preStop hook, which delays a member's stop while the quorum needs it. It is no subcommand, so that it
 also works with an earlier image. deploy/kubernetes.yaml has a copy of the script.
@@ -129,24 +134,33 @@ also works with an earlier image. deploy/kubernetes.yaml has a copy of the scrip
   const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
   const isReady = (url) =>
     fetch(url, { signal: AbortSignal.timeout(3000) }).then(({ ok }) => ok, () => false)
-  let stopAt = Date.now() + 5000
+  const note = 'Not stopping yet: the quorum needs this member. Repair or delete the pod that is not ready. To stop anyway, run "touch /tmp/stop" in this pod.\n'
+  // Held pods take turns by the clock, so that each sees whether another has stopped.
+  // They poll every 4 s, and every other poll is one pod's turn.
+  const pollMs = 4000
   let isHeld = false
-  while (Date.now() < stopAt && !fs.existsSync('/tmp/stop')) {
+  let last
+  while (!fs.existsSync('/tmp/stop')) {
+    const now = Date.now()
     const ready = await Promise.all(urls.map(isReady))
     const others = ready.filter((yes, at) => yes && at !== own).length
-    if (others >= quorum && !isHeld) {
+    const role = others >= quorum ? 'spare' : ready[own] && others > 0 ? 'needed' : 'useless'
+    if (role !== last?.role) last = { role, since: now }
+    if (role === 'needed') {
+      if (!isHeld) await fs.promises.appendFile('/proc/1/fd/2', note).catch(() => {})
+      isHeld = true
+    } else if (isHeld) {
+      const isTurn = Math.round(now / pollMs) % (2 * urls.length) === 2 * own
+      // A member that returns may be cached under its old address for another 30 s.
+      if (now - last.since > 30000 && (isTurn || role === 'useless')) break
+    } else if (role === 'spare') {
       // Pods that are deleted together must all see the cluster before the first one stops.
       await sleep(5000)
       break
+    } else if (Date.now() - last.since >= 5000) {
+      break
     }
-    if (ready[own] && others > 0 && others < quorum) {
-      // A member that returns may be cached under its old address for another 30 s.
-      stopAt = Date.now() + 35000
-      const note = 'Not stopping yet: the quorum needs this member. Repair or delete the pod that is not ready. To stop anyway, run "touch /tmp/stop" in this pod.\n'
-      if (!isHeld) await fs.promises.appendFile('/proc/1/fd/2', note).catch(() => {})
-      isHeld = true
-    }
-    await sleep(1000)
+    await sleep(isHeld ? pollMs - (Date.now() % pollMs) : 1000)
   }
 {{- range until (int .Values.replicas) }}
 - http://{{ include "metastore.fullname" $ }}-{{ . }}.{{ include "metastore.domain" $ }}:2381/readyz

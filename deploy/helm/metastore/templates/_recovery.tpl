@@ -6,7 +6,7 @@
   trap 'exit 0' TERM
   echo 'Recovery mode. In this pod, run "metastore recover", and then "touch start" to start the member.'
   until rm start 2>/dev/null; do sleep 1; done
-  exec metastore "$@"
+  exec {{ include "metastore.command" . }} "$@"
 - sh
 {{- end }}
 

@@ -41,8 +41,8 @@ spec:
       # A service named etcd would otherwise set ETCD_* variables.
       enableServiceLinks: false
       {{- if gt (int .Values.replicas) 1 }}
-      # The longest that the preStop hook can keep a member running.
-      terminationGracePeriodSeconds: 3600
+      # The longest that the preStop hook can keep a member running. docs/operations/kubernetes.md explains the value.
+      terminationGracePeriodSeconds: 600
       {{- end }}
       {{- range list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
       {{- if get $.Values . }}
@@ -67,6 +67,8 @@ spec:
           {{- if .Values.recovery }}
           command:
             {{- include "metastore.recoveryCommand" . | nindent 12 }}
+          {{- else }}
+          command: {{ include "metastore.command" . | splitList " " | toJson }}
           {{- end }}
           args:
             {{- concat (include "metastore.args" . | fromYamlArray) .Values.extraArgs | toYaml | nindent 12 }}
@@ -115,7 +117,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
-            # A member that hangs must not get the pod's hour.
+            # A member that hangs must not get the pod's whole grace period.
             terminationGracePeriodSeconds: 30
           {{- end }}
           readinessProbe:
