@@ -20,15 +20,17 @@ RUN if [ -d src ]; then \
     && install -D deploy/launcher.sh bin/metastore && install -D /usr/local/bin/node runtime/bin/node \
     && cp /usr/local/LICENSE runtime/ && chmod -R a+rX /opt/metastore; \
   fi
-# Node needs this library, which Debian's image lacks.
-RUN cp -L /usr/lib/*-linux-gnu*/libatomic.so.1 /opt/
+# Node needs this library, which slim images lack. It travels with /opt/metastore into application images.
+RUN install -D -m 644 /usr/lib/*-linux-gnu*/libatomic.so.1 /opt/metastore/runtime/fallback/libatomic.so.1 \
+  && cat /usr/share/doc/gcc-*-base/copyright /usr/share/common-licenses/GPL-3 > /opt/metastore/runtime/fallback/LICENSE
 
 FROM debian:bookworm-slim
 # The launcher loads jemalloc for a member. It only saves memory, so a build without a Debian mirror continues.
 RUN apt-get update && apt-get install --yes --no-install-recommends libjemalloc2 \
   || echo 'warning: jemalloc is not installed, so members will use more memory' >&2; \
   rm -rf /var/lib/apt/lists/*
-COPY --from=build /opt/libatomic.so.1 /usr/lib/
+# For the `node` command, which does not go through the launcher.
+COPY --from=build /opt/metastore/runtime/fallback/libatomic.so.1 /usr/lib/
 COPY --from=build /opt/metastore /opt/metastore
 # The user and the `node` command are those of the Node images, for existing volumes and health checks.
 RUN ln -s /opt/metastore/bin/metastore /opt/metastore/runtime/bin/node /usr/local/bin/ \

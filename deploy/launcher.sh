@@ -11,6 +11,13 @@ if [ ! -f "$metastore_root/runtime/bin/node" ]; then
   exit 1
 fi
 
+# An application image that copies /opt/metastore may lack libatomic, so the image keeps a copy in runtime/fallback.
+metastore_uses_fallback=false
+if [ -d "$metastore_root/runtime/fallback" ] && ! "$metastore_root/runtime/bin/node" --version >/dev/null 2>&1; then
+  metastore_uses_fallback=true
+  export LD_LIBRARY_PATH="${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$metastore_root/runtime/fallback"
+fi
+
 # A member has only flags and their values. Any other word is a command, which can also follow a client's flags.
 metastore_is_member() {
   [ "${1-}" != serve ] || return 0
@@ -42,6 +49,9 @@ if [ -z "${LD_PRELOAD+set}" ] && [ -d /proc/self ] && metastore_is_member "$@" &
 fi
 
 set -- "$metastore_root/dist/main.js" "$@"
+if "$metastore_uses_fallback"; then
+  set -- --require "$metastore_root/deploy/restore-library-path.js" "$@"
+fi
 
 # By default, V8 compiles and collects on four threads, whose bursts take the cores from requests.
 case ${NODE_OPTIONS-} in

@@ -21,6 +21,7 @@ cp "$project/test/guest/agent.sh" files/
 # What the Node image adds to Debian's. There is no registry, so `npm install` unpacks the bundle's dependencies.
 cp -r files/bundle/runtime/. node/usr/local/
 install -D "$(ldd files/bundle/runtime/bin/node | grep -o '/.*libatomic.so.1')" node/usr/lib/x86_64-linux-gnu/libatomic.so.1
+for license in doc/gcc-12-base/copyright common-licenses/GPL-3; do install -D host/LICENSE "node/usr/share/$license"; done
 cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." node/usr/local/lib/npm
 tar -cf node/dependencies.tar -C files/bundle --exclude={'*.ts','*.map',dist-es,dist-types} node_modules
 install /dev/stdin node/usr/local/bin/npm <<'SCRIPT'

@@ -1,5 +1,5 @@
-import { spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
@@ -70,3 +70,36 @@ test('the benchmark gives members the same allocator', async () => {
   const { LD_PRELOAD, MALLOC_CONF } = await launch('')
   expect(deployedLaunch(root).environment).toMatchObject({ LD_PRELOAD, MALLOC_CONF })
 })
+
+test.each([
+  { lacksLibrary: true, env: {} },
+  { lacksLibrary: true, env: { LD_LIBRARY_PATH: '/app/lib:/app/more' } },
+  { lacksLibrary: false, env: {} },
+])(
+  "the image's libatomic is a fallback that programs do not inherit: $lacksLibrary, $env",
+  async ({ lacksLibrary, env }) => {
+    await using image = await temporaryFolder('launcher')
+    const at = (path: string) => join(image.path, path)
+    for (const path of ['package.json', 'deploy/restore-library-path.js'])
+      cpSync(join(root, path), at(path))
+    cpSync(join(root, 'deploy/launcher.sh'), at('bin/metastore'))
+    for (const folder of ['dist', 'runtime/bin', 'runtime/fallback'])
+      mkdirSync(at(folder), { recursive: true })
+    // Stands in for the dynamic loader, since hiding a library takes root.
+    const node = `#!/bin/sh
+      case $LD_LIBRARY_PATH in */runtime/fallback) ${lacksLibrary} ;; *) ! ${lacksLibrary} ;; esac || exit 127
+      exec '${process.execPath}' "$@"`
+    writeFileSync(at('runtime/bin/node'), node, { mode: 0o755 })
+    const main = "process.getBuiltinModule('child_process').spawnSync('env', { stdio: 'inherit' })"
+    writeFileSync(at('dist/main.js'), main)
+
+    const inherited = execFileSync('/bin/sh', [at('bin/metastore'), 'run'], {
+      env,
+      encoding: 'utf8',
+    })
+    expect(inherited).toContain('PWD=')
+    expect(inherited.match(/^(LD_|metastore_).*/gm) ?? []).toEqual(
+      Object.entries(env).map((pair) => pair.join('=')),
+    )
+  },
+)
