@@ -11,6 +11,8 @@ const commandOf = (objects): string[] => podOf(objects).containers[0].lifecycle.
 function simulate([, , , script, ...urls]: string[], members: string) {
   vi.useFakeTimers({ now: 0 })
   onTestFinished(() => void vi.useRealTimers())
+  const events = new Set<{ atMs: number; run: () => void }>()
+  const after = (ms: number, run: () => void) => events.add({ atMs: Date.now() + ms, run })
   const cluster = {
     members,
     files: [] as string[],
@@ -18,7 +20,12 @@ function simulate([, , , script, ...urls]: string[], members: string) {
     /** The pods whose hooks have ended. */
     stopped: [] as number[],
     async stopsWithin(seconds: number) {
-      await vi.advanceTimersByTimeAsync(1000 * seconds)
+      for (let second = 0; second < seconds; second++) {
+        await vi.advanceTimersByTimeAsync(1000)
+        for (const event of events) {
+          if (event.atMs <= Date.now() && events.delete(event)) event.run()
+        }
+      }
       return cluster.stopped.length > 0
     },
     set(ordinal: number, letter: string) {
@@ -41,12 +48,12 @@ function simulate([, , , script, ...urls]: string[], members: string) {
         )
         const letter = lookUp(Number(ordinal))
         if (letter !== 'd') return { ok: letter === 'r' }
-        if (downMs > 0) await new Promise((resolve) => setTimeout(resolve, downMs))
+        if (downMs > 0) await new Promise<void>((resolve) => after(downMs, resolve))
         throw new TypeError('fetch failed')
       }
       void new AsyncFunction('process', 'fetch', script)(process, fetch).then(() => {
         cluster.stopped.push(own)
-        setTimeout(() => cluster.set(own, 'd'), 2000)
+        after(2000, () => cluster.set(own, 'd'))
       })
     },
   }
