@@ -11,7 +11,12 @@ import { Fence } from './recovery/fence/fence.js'
 import { type BackupComparison, holdIfBehindBackup } from './recovery/fence/old-disk.js'
 import { publishAsSeed, writerPublication } from './recovery/fence/publish-recovery.js'
 import { loadRecovery } from './recovery/recover/load-steps.js'
-import { isRemovedCertificate, readmit, requireNotRemoved } from './recovery/running/readmit.js'
+import {
+  awaitedMachines,
+  isRemovedCertificate,
+  readmit,
+  requireNotRemoved,
+} from './recovery/running/readmit.js'
 import { describeData, describeIfWaiting } from './recovery/running/recovered-peers.js'
 import { RecoveryProgress } from './recovery/running/recovery-progress.js'
 import { recoverySourcesOf } from './recovery/running/recovery-sources.js'
@@ -40,6 +45,7 @@ export const extras: MemberExtras = {
   describeData,
   readmit,
   requireNotRemoved,
+  awaitedMachines,
   isRemovedCertificate,
   attach(startup, peers, rejections) {
     const { configuration, environment, problems } = startup

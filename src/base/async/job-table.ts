@@ -30,6 +30,8 @@ export const jobTable = {
   'resuming the engine after a full disk': { everyMs: 500 },
   'reloading the certificates of I/O threads': { everyMs: 1000, firstMs: 0 },
   'closing untrusted connections': { everyMs: 1000 },
+  // Only with peer TLS.
+  'rechecking the certificates of peers': { everyMs: 1000 },
   'introducing this member to its peers': { everyMs: '--election-timeout' },
   // Asks the peers and the backup every 5 seconds until they respond, and while a member or the leader is missing.
   'checking for a later recovery': { everyMs: 1000 },

@@ -6,7 +6,7 @@ import { isError } from '../../base/runtime/realm.js'
 import { ProcessRef } from '../../base/time/process-ref.js'
 import { clearTimeout, monotonicMs, setTimeout } from '../../base/time/timers.js'
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
-import { ExposedPeerError } from '../../domain/problems/exposed-peers.js'
+import { ExposedPeerError, UnfitCertificateError } from '../../domain/problems/exposed-peers.js'
 import type { Configuration, ServerSetup } from '../../member/configuration/index.js'
 import { Member } from '../../member/member.js'
 import { chooseDefaultDirectory } from '../../system/default-directory.js'
@@ -116,7 +116,8 @@ async function serveUntil(
     if (isStarting && signal.aborted) return 'ok'
     if (isStarting) printFailure(process.stderr, error)
     if (hasCode(error, 'member-removed')) return afterRemoval(process.env, logger)
-    if (error instanceof ExposedPeerError) return 'misconfigured'
+    if (error instanceof ExposedPeerError || error instanceof UnfitCertificateError)
+      return 'misconfigured'
     return isStarting && isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
   }
 }

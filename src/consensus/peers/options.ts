@@ -1,10 +1,11 @@
-import type { ConnectionOptions, PeerCertificate } from 'node:tls'
+import type { ConnectionOptions } from 'node:tls'
 import type { Logger } from '../../base/logging/logger.js'
 import type { Address } from '../../base/network/address.js'
 import type { Random } from '../../base/random.js'
 import type { Clock } from '../../base/time/clock.js'
 import { queueMicrotask } from '../../base/time/timers.js'
 import { NameResolver, type NameSources } from '../../net/dns/index.js'
+import type { Peer as Connection } from '../../net/rpc/call-context.js'
 import type { DialOptions } from '../../net/rpc/client-connection.js'
 import type { PeerCluster, PeerClusterRequest } from '../../wire/index.js'
 import type { MemberId } from '../raft/index.js'
@@ -39,8 +40,11 @@ export interface PeerNetworkOptions {
   readonly ownUrls?: () => readonly string[]
   /** Whether the member was removed, in which case it is rejected. Defaults to false. */
   readonly isRemoved?: (id: MemberId) => boolean
-  /** Whether to reject every call but Describe that presents this certificate. Defaults to false. */
-  readonly isRemovedCertificate?: (certificate: PeerCertificate) => boolean
+  /**
+   * Returns why every call but Describe is rejected on a connection with a certificate, if it is. Open
+   * calls are checked again every second.
+   */
+  readonly rejectionOf?: (caller: Connection) => string | undefined
   /**
    * Whether to reject the caller's requests and proposals. Its Raft messages are still delivered,
    * because it may be a leader unknown to this member. By default, all callers are trusted.
@@ -58,11 +62,11 @@ export interface PeerNetworkOptions {
   readonly onRemoved?: (dialed: MemberId, isStranger: boolean) => void
   /**
    * Describes the cluster to a joining member. Resolves with undefined (the default) if it is not
-   * yet known. `certificate` is the caller's verified one.
+   * yet known.
    */
   readonly describeCluster?: (
     request: PeerClusterRequest,
-    certificate?: PeerCertificate,
+    caller?: Connection,
   ) => Promise<PeerCluster | undefined>
   /** Called periodically with the round-trip time to a peer. */
   readonly onRoundTrip?: (peer: MemberId, durationMs: number) => void
@@ -133,11 +137,7 @@ export function settingsOf(options: PeerNetworkOptions): PeerSettings {
   const { onSent = () => {}, onReceived = () => {}, onRemoved = () => {} } = options
   const { ownUrls = () => [], isRemoved = () => false, isUntrusted = () => false } = options
   const { describeCluster = () => Promise.resolve(undefined) } = options
-  const {
-    directoryId = () => 0n,
-    accepts = () => true,
-    isRemovedCertificate = () => false,
-  } = options
+  const { directoryId = () => 0n, accepts = () => true, rejectionOf = () => undefined } = options
   const resolver = new NameResolver(clock, options.nameSources)
   const { tlsFailures = new Map<bigint, string>() } = options
   const usesTls = options.tls !== undefined
@@ -163,7 +163,7 @@ export function settingsOf(options: PeerNetworkOptions): PeerSettings {
     ...membership,
     directoryId,
     accepts,
-    isRemovedCertificate,
+    rejectionOf,
   }
 }
 

@@ -3,12 +3,14 @@ import {
   type CancelSource,
   withLinkedSource,
 } from '../../base/async/cancel-signal.js'
+import { Job } from '../../base/async/jobs.js'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
 import type { ClientId } from '../../base/budgets/fair-queue.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { invariant, MetastoreError } from '../../base/errors/errors.js'
 import { parseSocketUrl, serverNameOf } from '../../base/network/socket-url.js'
 import { parseUrl } from '../../base/network/url.js'
+import type { Peer as Connection } from '../../net/rpc/call-context.js'
 import type { Route } from '../../net/rpc/method.js'
 import type { PeerMessage, PeerReceiver, SnapshotRequest, Transport } from '../driver/index.js'
 import type { MemberId } from '../raft/index.js'
@@ -36,10 +38,11 @@ const maxIntroduced = 16
 export class PeerNetwork {
   readonly #settings: PeerSettings
   readonly #peers = new Map<MemberId, Peer>()
-  /** Unlisted peers that supplied their own URLs. */
-  readonly #introduced = new Set<MemberId>()
+  /** Unlisted peers that supplied their own URLs, and the connection on which they did. */
+  readonly #introduced = new Map<MemberId, Connection>()
   readonly #groups = new Map<bigint, GroupTransport>()
   readonly #handlers: PeerHandlers
+  readonly #rechecks: Job | undefined
   #closed = false
 
   /**
@@ -52,13 +55,20 @@ export class PeerNetwork {
       settings: this.#settings,
       callers: {
         isRemoved: this.#settings.isRemoved,
-        isRemovedCertificate: this.#settings.isRemovedCertificate,
-        admits: (id, urls) => this.#peers.has(id) || this.#introduce(id, urls),
+        rejectionOf: this.#settings.rejectionOf,
+        admits: (id, urls, caller) => this.#peers.has(id) || this.#introduce(id, urls, caller),
       },
       receiverOf: (groupId) => this.#groups.get(groupId)?.receiver,
       peerOf: (id) => this.#peers.get(id),
     })
     this.setPeers(options.peers)
+    if (this.#settings.usesTls && options.rejectionOf !== undefined) {
+      const run = () => this.#dropRejected()
+      this.#rechecks = new Job('rechecking the certificates of peers', {
+        clock: options.clock,
+        run,
+      })
+    }
   }
 
   /** The largest message that the host must accept. */
@@ -107,7 +117,16 @@ export class PeerNetwork {
       if (known !== undefined) known.setAddresses(addresses)
       else this.#peers.set(id, new Peer(this.#settings, id, addresses, this.#listener))
     }
-    this.#handlers.abortRemovedCertificates()
+    this.#dropRejected()
+  }
+
+  /** An introduced peer chose the URL that this member dials, and could call back through the tunnel. */
+  #dropRejected(): void {
+    for (const [id, peer] of this.#peers) {
+      const caller = this.#introduced.get(id)
+      if (caller && this.#settings.rejectionOf(caller) !== undefined) this.#remove(id, peer)
+    }
+    this.#handlers.abortRejected()
   }
 
   /** Whether the member is connected, in either direction. A lost connection may not have been detected yet. */
@@ -123,6 +142,7 @@ export class PeerNetwork {
   /** Closes all transports and connections, but not the host. Idempotent. */
   async close(): Promise<void> {
     this.#closed = true
+    void this.#rechecks?.close()
     for (const group of [...this.#groups.values()]) await group.close()
     for (const peer of this.#peers.values()) peer.close()
     this.#handlers.close()
@@ -143,10 +163,10 @@ export class PeerNetwork {
    * Admits an unknown cluster member, which may be the leader and thus the only source of its own
    * addition. Returns false if its URLs are invalid or the limit is reached.
    */
-  #introduce(id: MemberId, urls: readonly string[]): boolean {
+  #introduce(id: MemberId, urls: readonly string[], caller: Connection): boolean {
     if (id === this.#settings.memberId || this.#introduced.size >= maxIntroduced) return false
     if (urls.length === 0 || !urls.every(isPeerUrl)) return false
-    this.#introduced.add(id)
+    this.#introduced.set(id, caller)
     this.#peers.set(id, new Peer(this.#settings, id, urls.map(parsePeerUrl), this.#listener))
     return true
   }

@@ -1,5 +1,7 @@
 import { excerpt } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { toHexId } from '../../base/ids.js'
+import type { MemberStatus } from '../../wire/index.js'
 import { advise } from '../remedies/advise.js'
 
 export function describeExposure(url: string): string {
@@ -11,4 +13,22 @@ export class ExposedPeerError extends MetastoreError {
   constructor(url: string) {
     super('configuration-invalid', `${describeExposure(url)}. ${advise('protect-peer-port')}`)
   }
+}
+
+export const unfitCertificate = `its peer certificate could be a user's, because it is not valid for the host of its peer URL. ${advise('name-peer-certificates')}`
+
+/** Rejects authentication where it would make the members reject each other. */
+export class UnfitCertificateError extends MetastoreError {
+  constructor(memberId: bigint) {
+    super(
+      'configuration-invalid',
+      `with authentication, the peers would reject member ${toHexId(memberId)}: ${unfitCertificate}`,
+    )
+  }
+}
+
+/** @throws MetastoreError `configuration-invalid` if the member's peer port rules out authentication */
+export function requireReadyForAuth(status: MemberStatus): void {
+  if (status.exposedPeerUrl) throw new ExposedPeerError(status.exposedPeerUrl)
+  if (status.hasUnfitPeerCertificate) throw new UnfitCertificateError(status.memberId)
 }

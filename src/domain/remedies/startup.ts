@@ -22,6 +22,25 @@ export const startupRemedies = {
     text: () =>
       'If it replaces the running cluster, stop that for good, and start this member again',
   }),
+  'admit-peer-certificate': safe({
+    commands: () => ['etcdctl member update ID --peer-urls=URL', '--peer-cert-allowed-cn NAMES'],
+    text: ([update, allowed]) =>
+      `If a member has moved to that host, run \`${update}\` as root. If there is no quorum, or the certificate names no host, restart the members that reject it with \`${allowed}\`, listing the common names of every member's peer server and client certificates.`,
+  }),
+  'move-peer-host': safe<'id'>({
+    commands: ({ id }) => [`etcdctl member update ${id} --peer-urls=URL`],
+    text: ([update]) =>
+      `If you are moving the member to that host, first run \`${update}\` as root.`,
+  }),
+  'add-peer-host': safe({
+    commands: () => ['metastore member add NAME --peer-urls URL'],
+    text: ([add]) => `If you want a member on that host, first run \`${add}\` as root.`,
+  }),
+  'name-peer-certificates': safe({
+    commands: () => ['--peer-cert-allowed-cn NAMES'],
+    text: ([allowed]) =>
+      `Reissue a member's certificate for the host of its peer URL, or start each member with \`${allowed}\`, listing the common names of every member's peer server and client certificates.`,
+  }),
   'move-directories-away': destructive<'paths' | 'next'>({
     text: (_, { paths, next }) => `move ${paths} away, and ${next}`,
   }),

@@ -10,10 +10,13 @@ type Flags = Pick<MemberConfiguration, 'peerPortFirewalled' | 'peerTls' | 'liste
 export function exposedAmong(flags: Flags, urls: readonly string[]): string | undefined {
   if (flags.peerPortFirewalled) return undefined
   const unverified = flags.peerTls?.clients.isRequired ? /^http:/i : /^https?:/i
-  return urls.find((text) => {
-    const url = parseAnyUrl(text)
-    return unverified.test(text) && (typeof url === 'string' || !isLocal(url))
-  })
+  return urls.find((text) => unverified.test(text) && !isLocalUrl(text))
+}
+
+/** Whether it is a valid URL that only processes on this machine can connect to. */
+export function isLocalUrl(text: string): boolean {
+  const url = parseAnyUrl(text)
+  return typeof url !== 'string' && isLocal(url)
 }
 
 /**

@@ -11,6 +11,11 @@ export interface CallerCertificate {
   readonly isShared: () => boolean
 }
 
+/** A certificate has no IPv6 zone. */
+export function hostOf(peerUrl: string): string {
+  return parsePeerUrl(peerUrl).host.replace(/%.*/, '')
+}
+
 export function callerCertificate(
   shown: PeerCertificate,
   tls: Pick<TlsServerOptions, 'credentials'> | undefined,
@@ -19,9 +24,7 @@ export function callerCertificate(
   const name = shown.subject?.CN
   return {
     name: typeof name === 'string' ? name : undefined,
-    // A certificate has no IPv6 zone.
-    isValidAt: (url) =>
-      isPeerUrl(url) && isValidFor(certificate, parsePeerUrl(url).host.replace(/%.*/, '')),
+    isValidAt: (url) => isPeerUrl(url) && isValidFor(certificate, hostOf(url)),
     isShared: () => {
       const own = tls?.credentials.current.clientContext.cert
       return Buffer.isBuffer(own) && hasHostsOf(certificate, own)

@@ -4,7 +4,13 @@ import { statusTimeoutMs } from '../../api/grpc/index.js'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { asProgram } from '../../base/caller.js'
 import { pause, withDeadline } from '../../base/time/clock.js'
-import { describeExposure, ExposedPeerError } from '../../domain/problems/exposed-peers.js'
+import {
+  describeExposure,
+  ExposedPeerError,
+  requireReadyForAuth,
+  UnfitCertificateError,
+  unfitCertificate,
+} from '../../domain/problems/exposed-peers.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
 import type { ReplicatedStore } from '../../store/index.js'
 import type { MemberChangeRequest } from '../../wire/index.js'
@@ -14,7 +20,7 @@ import type { PeerHost } from './peer-host.js'
 
 const replayPollMs = 10
 
-interface Connected extends Pick<IdentifiedStartup, 'configuration' | 'environment'> {
+interface Connected extends Pick<IdentifiedStartup, 'configuration' | 'environment' | 'identity'> {
   readonly peers: PeerHost
 }
 
@@ -31,31 +37,44 @@ function exposedWithAuth({ peers, store }: Opened): string | undefined {
   return url !== undefined && store.auth.status(asProgram).enabled ? url : undefined
 }
 
+/** A single member has nobody to present its certificate to. */
+export function isUnfitForPeers(peers: PeerHost): boolean {
+  return peers.members.length > 1 && peers.hasUnfitCertificate
+}
+
+function isUnfitWithAuth({ peers, store }: Opened): boolean {
+  return store.auth.status(asProgram).enabled && isUnfitForPeers(peers)
+}
+
 /** A member that does not respond, or runs 0.10.0, is judged by its recorded URLs and this member's flags. */
 export async function checkAuthEnable(
-  { peers, environment: { clock } }: Connected,
+  { peers, identity, environment: { clock } }: Connected,
   signal: CancelSignal | undefined,
 ): Promise<void> {
   rejectIfFound(peers.exposedUrl)
+  if (isUnfitForPeers(peers)) throw new UnfitCertificateError(identity.memberId)
   const connected = peers.members.filter(({ id }) => peers.isConnected(id))
   const statuses = await withDeadline({ clock, timeoutMs: statusTimeoutMs, signal }, (source) =>
     Promise.all(connected.map(({ id }) => peers.requests.statusOf(id, source).catch(() => {}))),
   )
-  for (const status of statuses) rejectIfFound(status?.exposedPeerUrl)
+  for (const status of statuses) if (status) requireReadyForAuth(status)
 }
 
 /** For a cluster with authentication. An update may repair one URL while others are still exposed. */
 export function checkMemberChange(
-  { configuration, peers: { members } }: Connected,
+  { configuration, identity, peers }: Connected,
   { add, update }: MemberChangeRequest,
 ): void {
+  const { members } = peers
   if (add) rejectIfFound(exposedPeerUrl(configuration, [...members, add]))
+  if (add && peers.hasUnfitCertificate) throw new UnfitCertificateError(identity.memberId)
   if (update && members.length > 1) rejectIfFound(exposedAmong(configuration, update.peerUrls))
 }
 
 /** Stops a start. Call when the store is as current as it can be. */
 export function checkAppliedAuth(opened: Opened): void {
   rejectIfFound(exposedWithAuth(opened))
+  if (isUnfitWithAuth(opened)) throw new UnfitCertificateError(opened.identity.memberId)
 }
 
 /** Like {@link checkAppliedAuth}, after the local log, which may turn authentication on or off. */
@@ -66,7 +85,8 @@ export async function checkStoredAuth(opened: Opened): Promise<void> {
   // A full disk can stall the replay.
   const deadlineMs = clock.nowMs() + configuration.waitClusterReadyTimeoutMs
   const mayBeExposed = () => peers.exposedUrl ?? exposedPeerUrl(configuration, [], true)
-  while (mayBeExposed() && store.getRaftStatus().applied < commit && clock.nowMs() < deadlineMs) {
+  const mayFail = () => mayBeExposed() !== undefined || isUnfitForPeers(peers)
+  while (mayFail() && store.getRaftStatus().applied < commit && clock.nowMs() < deadlineMs) {
     await pause(clock, replayPollMs, signal)
     signal?.throwIfAborted()
   }
@@ -75,8 +95,9 @@ export async function checkStoredAuth(opened: Opened): Promise<void> {
 
 /** A member that already serves is never stopped, because all of them could stop at once. */
 export function exposureProblems(opened: Opened): Problem[] {
+  const member = `member ${opened.configuration.name}`
   const url = exposedWithAuth(opened)
-  if (url === undefined) return []
-  const detail = `member ${opened.configuration.name}: ${describeExposure(url)}`
-  return [problem('peer-port-exposed', detail)]
+  const found = url ? [problem('peer-port-exposed', `${member}: ${describeExposure(url)}`)] : []
+  if (!isUnfitWithAuth(opened)) return found
+  return [...found, problem('certificate-untrusted', `${member}: ${unfitCertificate}`)]
 }

@@ -3,11 +3,20 @@ import type { PeerCluster, PeerClusterRequest, PeerHistory } from '../../wire/in
 import type { ClusterMember } from '../data-directory/member-identity.js'
 import type { IdentifiedStartup } from '../startup.js'
 import type { CallerCertificate } from './caller-certificate.js'
+import type { Located } from './user-certificates.js'
 
 export interface JoinRequest extends PeerClusterRequest {
   readonly certificate: CallerCertificate | undefined
   /** Whether the cluster that is asked began with restored data. */
   readonly isClusterRestored: boolean
+}
+
+/** The former members that the latest recovery has not given up. */
+export interface AwaitedMachines {
+  /** These may join. */
+  readonly absent: readonly Located[]
+  /** These may report writes that the cluster lacks. */
+  readonly mayReport: readonly Located[]
 }
 
 /** What recovery adds to a member's responses to its peers. */
@@ -36,6 +45,7 @@ export interface PeerExtras {
   ) => Promise<bigint | undefined>
   /** @throws MetastoreError `permission-denied` if the request may come from a removed member's machine */
   readonly requireNotRemoved: (store: ReplicatedStore, request: JoinRequest) => Promise<void>
+  readonly awaitedMachines: (store: ReplicatedStore) => AwaitedMachines
   /** Whether it is a removed member's, and neither one of `members` nor an awaited one could have it. */
   readonly isRemovedCertificate: (
     store: ReplicatedStore,

@@ -6,8 +6,9 @@ import { randomPositiveId } from '../../base/random.js'
 import type { Transport } from '../../consensus/driver/index.js'
 import { isPeerUrl, type PeerUrls, peerTimeouts } from '../../consensus/peers/index.js'
 import { type Problem, problem } from '../../domain/problems/kinds.js'
+import type { Peer } from '../../net/rpc/call-context.js'
 import { type ReplicatedStore, requireFreeName } from '../../store/index.js'
-import { PeerCluster, PeerClusterMember } from '../../wire/index.js'
+import { PeerCluster, PeerClusterMember, type PeerClusterRequest } from '../../wire/index.js'
 import type { Exclusions } from '../admission/exclusions.js'
 import { GatedTransport } from '../admission/gated-transport.js'
 import { type Identities, newIdentities } from '../admission/identities.js'
@@ -101,7 +102,7 @@ export class PeerHost {
       peers: members.peers,
       ownUrls: () => members.ownUrls,
       isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
-      isRemovedCertificate: (shown) => this.#certificates.rejects(shown),
+      rejectionOf: (caller) => this.#certificates.rejectionOf(caller),
       isUntrusted: (id) => members.isUntrusted(id),
       keepsUntrusted: () =>
         quorumNeedsOldLinks(
@@ -119,12 +120,7 @@ export class PeerHost {
       accepts: (from, directoryId, groupId) =>
         !members.mayBeRemoved(from) &&
         (identityGate.accepts(from, directoryId) || groupId === processGroupId),
-      describeCluster: (request, shown) =>
-        this.#describe({
-          ...request,
-          certificate: shown && callerCertificate(shown, options.tls.peers),
-          isClusterRestored: this.directory.isRestored,
-        }),
+      describeCluster: (request, caller) => this.#describe(request, caller),
     })
     const transport = this.#network.transport(processGroupId)
     this.requests = new PeerRequests({ transport, identityGate, dateMs: clock.dateMs })
@@ -159,8 +155,21 @@ export class PeerHost {
     return exposedPeerUrl(this.#options.configuration, this.members, this.#isListening)
   }
 
-  async #describe(request: JoinRequest): Promise<PeerCluster | undefined> {
-    const { extras } = this.#options
+  /** Whether peers would reject this member's certificate under authentication. */
+  get hasUnfitCertificate(): boolean {
+    return this.#certificates.isOwnUnfit
+  }
+
+  async #describe(
+    asked: PeerClusterRequest,
+    caller: Peer | undefined,
+  ): Promise<PeerCluster | undefined> {
+    const { extras, tls } = this.#options
+    const request: JoinRequest = {
+      ...asked,
+      certificate: caller?.certificate && callerCertificate(caller.certificate, tls.peers),
+      isClusterRestored: this.directory.isRestored,
+    }
     const isListed = this.recordedMembers.some(({ id }) => id === this.#options.identity.memberId)
     const waiting = extras.describeWaiting(this.#options, request, isListed)
     if (waiting !== undefined) return waiting
@@ -169,6 +178,7 @@ export class PeerHost {
     }
     // An empty directory looks like any other until it has been opened.
     if (!this.directory.isOpen) return undefined
+    if (caller?.certificate) await this.#certificates.checkDescribe(caller, request)
     if (request.strandedOffer) await this.onReport?.(request.strandedOffer)
     const cluster = await this.#members.describe(request, (id) => this.requests.hasRun(id))
     const { history: store } = this.#members
@@ -206,7 +216,6 @@ export class PeerHost {
     return groupId === this.#options.identity.clusterId ? this.voteFloor.guard(gated) : gated
   }
 
-  /** A lost connection may not have been detected yet. */
   /** Takes the latest start decision. The peers may be waiting for it. */
   setMayCreate(mayCreate: boolean): void {
     const isNews = mayCreate && !this.#mayCreate
@@ -214,6 +223,7 @@ export class PeerHost {
     if (isNews) this.#identityGate.introduceToAll()
   }
 
+  /** A lost connection may not have been detected yet. */
   isConnected(memberId: bigint): boolean {
     return this.#network.isConnected(memberId)
   }

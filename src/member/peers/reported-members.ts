@@ -10,23 +10,37 @@ export interface ReportedMembersParts {
   readonly openDescriber: (url: string) => Describer
 }
 
+/** What one peer has said. An empty one lists no members. */
+export interface PeerReport {
+  readonly members: readonly ClusterMember[]
+  readonly appliedIndex: number
+  readonly isAuthEnabled: boolean
+  readonly isServing: boolean
+}
+
 /**
- * The members as the peers list them. A member that lags may know of a machine's removal but not of
- * its return, and that machine may be the leader from which it would learn.
+ * The cluster as the peers describe it. A member that lags may not know of a machine's addition, move or
+ * return, and that machine may be the leader from which it would learn.
  */
 export class ReportedMembers {
   readonly #parts: ReportedMembersParts
   readonly #closing = new CancelSource()
-  #byUrl = new Map<string, readonly ClusterMember[]>()
+  #byUrl = new Map<string, PeerReport>()
   #askedMs = -Infinity
+  #hasAskedAll = false
 
   constructor(parts: ReportedMembersParts) {
     this.#parts = parts
   }
 
-  /** May include members that have been removed since. */
-  get all(): ClusterMember[] {
-    return [...this.#byUrl.values()].flat()
+  /** The latest response of each peer, which may be outdated. */
+  get all(): PeerReport[] {
+    return [...this.#byUrl.values()]
+  }
+
+  /** Whether a round of requests has ended, each with a response or a failure. */
+  get hasAskedAll(): boolean {
+    return this.#hasAskedAll
   }
 
   /** Asks these peers in the background, at most once per interval. */
@@ -36,7 +50,9 @@ export class ReportedMembers {
     this.#askedMs = clock.nowMs()
     this.#byUrl = new Map([...this.#byUrl].filter(([url]) => urls.includes(url)))
     // The rejected caller tries again, and so repeats a failed request.
-    for (const url of urls) this.#ask(url).catch(() => {})
+    void Promise.allSettled(urls.map((url) => this.#ask(url))).then(() => {
+      this.#hasAskedAll = true
+    })
   }
 
   close(): void {
@@ -46,10 +62,16 @@ export class ReportedMembers {
   async #ask(url: string): Promise<void> {
     const describer = this.#parts.openDescriber(url)
     try {
-      const { clusterId, members } = await describer.describe({}, { signal: this.#closing })
-      if (clusterId !== this.#parts.clusterId) return
-      const listed = members.map(({ memberId: id, name, peerUrls }) => ({ id, name, peerUrls }))
-      this.#byUrl.set(url, listed)
+      const cluster = await describer.describe({ wantsSeedOffer: true }, { signal: this.#closing })
+      const { clusterId, members, appliedIndex = 0, isEmpty } = cluster
+      // One that has yet to load its data does not know whether that has authentication.
+      if (clusterId !== this.#parts.clusterId || (members.length === 0 && !isEmpty)) return
+      this.#byUrl.set(url, {
+        members: members.map(({ memberId: id, name, peerUrls }) => ({ id, name, peerUrls })),
+        appliedIndex,
+        isAuthEnabled: cluster.isAuthEnabled === true,
+        isServing: cluster.isServing === true,
+      })
     } finally {
       describer.close()
     }

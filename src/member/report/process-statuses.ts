@@ -26,6 +26,7 @@ import {
   MemberStatus,
 } from '../../wire/index.js'
 import type { ClusterMember } from '../data-directory/member-identity.js'
+import { isUnfitForPeers } from '../peers/exposure.js'
 import type { PeerHost } from '../peers/peer-host.js'
 import type { ConnectedStartup } from '../startup.js'
 import { certificateStatuses } from './tls-status.js'
@@ -99,6 +100,7 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       hasMemoryAlarm: store.memoryStatus().alarms > 0,
       recovery: awaited.length > 0 ? { awaited } : undefined,
       exposedPeerUrl: peers.exposedUrl,
+      hasUnfitPeerCertificate: isUnfitForPeers(peers) || undefined,
       links: { down: peerIds.filter((id) => !peers.isConnected(id)).map(toHexId) },
     })
   }

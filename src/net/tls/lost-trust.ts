@@ -15,16 +15,26 @@ interface Trust {
 
 /** Whether signatures lead from the first certificate to a trusted CA, and nothing is revoked. */
 export function isTrusted(chain: Chain, trust: Trust): boolean {
+  const [leaf, ...issuers] = chain.slice(0, maxChainLength)
   try {
     const authorities = authoritiesIn(trust.context.ca)
-    const issuers = chain.slice(1, maxChainLength).filter(({ ca }) => ca)
-    const reached = new Set(chain.slice(0, 1))
-    for (const each of reached) {
-      if (authorities.some((ca) => vouchesFor(ca, each))) return !isRevoked(chain, trust)
-      for (const issuer of issuers) if (vouchesFor(issuer, each)) reached.add(issuer)
-    }
+    return leaf !== undefined && leadsTo(authorities, leaf, issuers) && !isRevoked(chain, trust)
   } catch {
     // A malformed certificate.
+    return false
+  }
+}
+
+/**
+ * Whether signatures lead from `leaf` to one of `authorities`, through any of `issuers`.
+ * @throws if a certificate is malformed
+ */
+export function leadsTo(authorities: Chain, leaf: X509Certificate, issuers: Chain): boolean {
+  const cas = issuers.filter(({ ca }) => ca)
+  const reached = new Set([leaf])
+  for (const each of reached) {
+    if (authorities.some((ca) => vouchesFor(ca, each))) return true
+    for (const issuer of cas) if (vouchesFor(issuer, each)) reached.add(issuer)
   }
   return false
 }

@@ -1,6 +1,6 @@
 import { hasCode } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
-import { ExposedPeerError } from '../../../domain/problems/exposed-peers.js'
+import { requireReadyForAuth } from '../../../domain/problems/exposed-peers.js'
 import { AdminService, AuthService } from '../../../wire/generated/services.js'
 import { printPreview } from '../../output/dry-run.js'
 import { printProblem } from '../../output/printing.js'
@@ -57,8 +57,7 @@ async function requireProtectedPeers(store: RemoteStore): Promise<void> {
   const status = await store
     .call(AdminService.getClusterStatus, {}, { repeatable: true })
     .catch(ignoring('unimplemented'))
-  const url = status?.members.find((each) => each.exposedPeerUrl)?.exposedPeerUrl
-  if (url) throw new ExposedPeerError(url)
+  for (const member of status?.members ?? []) requireReadyForAuth(member)
 }
 
 export async function grantRootRole(store: RemoteStore, user: string): Promise<void> {

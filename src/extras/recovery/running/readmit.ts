@@ -6,7 +6,7 @@ import { excerpt } from '../../../base/encoding/quoting.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { CallerCertificate } from '../../../member/peers/caller-certificate.js'
 import { acceptsAnonymousPeers } from '../../../member/peers/peer-connections.js'
-import type { JoinRequest } from '../../../member/peers/peer-extras.js'
+import type { AwaitedMachines, JoinRequest } from '../../../member/peers/peer-extras.js'
 import type { ConnectedStartup } from '../../../member/startup.js'
 import type { MemberInfo, ReplicatedStore } from '../../../store/index.js'
 import {
@@ -17,6 +17,7 @@ import {
   findDepartedOwner,
   isAmong,
 } from '../ancestry/admission.js'
+import { absentMembers, withReturned } from '../ancestry/awaited.js'
 import type { Machine } from '../ancestry/offers.js'
 
 interface Roster {
@@ -74,12 +75,19 @@ export function isRemovedCertificate(
   members: readonly Machine[],
   certificate: CallerCertificate,
 ): boolean {
-  // This runs for every peer request, so a member's does not read the store.
   if (members.some((each) => couldHave(each, certificate))) return false
   const removed = store.cluster.members.listRemoved()
   if (removed.length === 0) return false
   const expected = [...members, ...expectedIn(store, store.cluster.members.list())]
   return findDepartedOwner(departedMachines(removed, expected), expected, certificate) !== undefined
+}
+
+export function awaitedMachines({ recorded, cluster }: ReplicatedStore): AwaitedMachines {
+  const fork = decodeAncestry(recorded.ancestry)?.at(-1)
+  return {
+    absent: fork ? absentMembers(withReturned(fork, cluster.members.list())) : [],
+    mayReport: fork?.awaited?.members.filter(({ isClosed }) => !isClosed) ?? [],
+  }
 }
 
 function expectedIn({ recorded }: ReplicatedStore, members: readonly MemberInfo[]): Machine[] {
