@@ -160,3 +160,16 @@ test.each([
   await waitFor('the last message arrives', () => received().includes('append-request'))
   expect(received()).toEqual(types)
 })
+
+test('a peer that introduced itself is dropped once its connection is rejected', async () => {
+  let rejection: string | undefined
+  const network = { tls: () => ({}), rejectionOf: () => rejection }
+  const ownUrls: string[] = []
+  await using member = await TestPeer.start({ id: 1n, network })
+  await using caller = await TestPeer.start({ id: 2n, ownUrls })
+  ownUrls.push(caller.url)
+  caller.network.setPeers(new Map([[1n, [member.url]]]))
+  await waitFor('the member has dialed the caller', () => member.directConnections > 0)
+  rejection = 'not a member'
+  await waitFor('the member has hung up', () => !member.network.isConnected(2n))
+})
