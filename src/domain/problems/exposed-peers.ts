@@ -1,7 +1,6 @@
 import { excerpt } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import type { MemberStatus } from '../../wire/index.js'
 import { advise } from '../remedies/advise.js'
 
 export function describeExposure(url: string): string {
@@ -27,8 +26,14 @@ export class UnfitCertificateError extends MetastoreError {
   }
 }
 
+interface PeerPortStatus {
+  readonly memberId: bigint
+  readonly exposedPeerUrl: string | undefined
+  readonly hasUnfitPeerCertificate: boolean | undefined
+}
+
 /** @throws MetastoreError `configuration-invalid` if the member's peer port rules out authentication */
-export function requireReadyForAuth(status: MemberStatus): void {
+export function requireReadyForAuth(status: PeerPortStatus): void {
   if (status.exposedPeerUrl) throw new ExposedPeerError(status.exposedPeerUrl)
   if (status.hasUnfitPeerCertificate) throw new UnfitCertificateError(status.memberId)
 }

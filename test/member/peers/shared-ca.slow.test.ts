@@ -106,7 +106,8 @@ test('members whose certificates name no host run without authentication, or wit
     start(
       name,
       { a: 'a', b: 'b' },
-      ...['--data-dir', `${path}/${name}`],
+      '--data-dir',
+      `${path}/${name}`,
       `--peer-client-cert-file=${cert}`,
       `--peer-client-key-file=${key}`,
       ...flags,
@@ -125,3 +126,14 @@ test('members whose certificates name no host run without authentication, or wit
   await a.member.close()
   await expect(run('a')).rejects.toThrow(UnfitCertificateError)
 }, 60_000)
+
+test('a single member needs no fitting certificate until a member is added', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { path, urlOf, start } = await site(stack)
+  const { cert, key } = writeIdentity(path, 'dialer', await ca.issue({ hosts: [] }))
+  const flags = [`--peer-client-cert-file=${cert}`, `--peer-client-key-file=${key}`]
+  const a = await start('a', { a: 'a' }, ...flags)
+  await enable(a)
+  const adding = a.member.store.cluster.addMember({ peerUrls: [urlOf('b')], isLearner: true })
+  await expect(adding).rejects.toThrow(UnfitCertificateError)
+})
