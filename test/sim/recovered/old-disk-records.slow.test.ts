@@ -193,3 +193,24 @@ test('an old disk serves if the backup is unreachable, and keeps what it then ap
   await start(site)
   await site.expectRecords('first', 'later')
 })
+
+test('a restart reads only the latest record segments', async () => {
+  const { site } = await appendedSince('a', 1, Array(60).fill('earlier'))
+  site.killAll()
+  // The writer reads all of them, but only once the member has its own result.
+  const { tip } = RecordReader.prototype
+  using header = vi.spyOn(RecordReader.prototype, 'header')
+  let count = 0
+  using _counted = vi.spyOn(RecordReader.prototype, 'tip').mockImplementationOnce(async function (
+    this: RecordReader,
+    ...given
+  ) {
+    const found = await tip.apply(this, given)
+    count = header.mock.calls.length
+    return found
+  })
+  await start(site)
+  expect(await site.read(0)).toHaveLength(62)
+  expect(count).toBeGreaterThan(0)
+  expect(count).toBeLessThan(20)
+})
