@@ -3,9 +3,10 @@
 import { isMajority } from '../../../base/majority.js'
 import type { PartitionCopy } from '../../../wire/index.js'
 import type { ReplicaCopy } from '../../partitions/index.js'
-import { historyOf, isBehind } from '../../partitions/recovery/rebuild-plan.js'
+import { historyOf, historyStartOf, isBehind } from '../../partitions/recovery/rebuild-plan.js'
 import {
   type Epoch,
+  epochIdOf,
   epochsAfterHold,
   epochsOf,
   holdAt,
@@ -14,7 +15,7 @@ import {
   sharedOffset,
 } from '../metadata/lineage.js'
 import type { Standing } from '../metadata/standings.js'
-import type { StoppedDisk } from './sources.js'
+import type { ArchivedEnd, StoppedDisk } from './sources.js'
 
 /** A new or restored replica stays in this term until it has had a leader. */
 export const leaderlessTerm = 1
@@ -75,6 +76,19 @@ export function judgeCopy(
   return ahead < 0 && term !== leaderlessTerm
     ? undefined
     : { offset, isWitness: copy.isIntact && term > leaderlessTerm }
+}
+
+/** Whether a replica lacks archived records. Those of another epoch, or of an earlier history, were given up. */
+export function endsBeforeArchive(
+  replica: { readonly term: number; readonly endOffset: number },
+  lineage: Lineage | undefined,
+  archived: ArchivedEnd | undefined,
+): boolean {
+  return (
+    archived?.epoch === epochIdOf(lineage) &&
+    historyStartOf(replica.term) <= archived.term &&
+    replica.endOffset < archived.endOffset
+  )
 }
 
 /** Moves a hold to the latest epoch that has followed it on any of these disks, if one has. */

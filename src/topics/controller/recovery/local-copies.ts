@@ -6,9 +6,8 @@ import { hasAllExpired } from '../../partitions/records/record-span.js'
 import type { BrokerContext } from '../context.js'
 import type { Lineage } from '../metadata/lineage.js'
 import type { Standing, Standings } from '../metadata/standings.js'
-import { advanceHold, judgeCopy, leaderlessTerm } from './choose-source.js'
+import { advanceHold, endsBeforeArchive, judgeCopy, leaderlessTerm } from './choose-source.js'
 import type { LineageChange } from './holds.js'
-import { endsBeforeArchive } from './old-replicas.js'
 import type { RecoverySources, StoppedDisk } from './sources.js'
 
 /** The copies on this machine: its own replicas, and those in data that was set aside. Calls must not overlap. */

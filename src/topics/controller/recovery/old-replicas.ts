@@ -1,13 +1,12 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import type { Job } from '../../../base/async/jobs.js'
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
-import { historyStartOf } from '../../partitions/recovery/rebuild-plan.js'
 import { startBrokerJob } from '../broker-jobs.js'
 import type { BrokerContext } from '../context.js'
-import { epochIdOf, type Lineage } from '../metadata/lineage.js'
 import type { Metadata } from '../metadata/metadata.js'
 import { partitionOf } from '../metadata/metadata-schema.js'
 import type { Standing } from '../metadata/standings.js'
+import { endsBeforeArchive } from './choose-source.js'
 import type { HeldPartitions } from './held-partitions.js'
 import type { ArchivedEnd, ArchivedEnds } from './sources.js'
 
@@ -18,19 +17,6 @@ interface OldReplicasOptions extends BrokerContext {
   readonly metadata: Metadata
   readonly held: Pick<HeldPartitions, 'has' | 'hold' | 'standingsOf'>
   readonly archivedEnds: ArchivedEnds
-}
-
-/** Whether a replica lacks archived records. Those of another epoch, or of an earlier history, were given up. */
-export function endsBeforeArchive(
-  replica: { readonly term: number; readonly endOffset: number },
-  lineage: Lineage | undefined,
-  archived: ArchivedEnd | undefined,
-): boolean {
-  return (
-    archived?.epoch === epochIdOf(lineage) &&
-    historyStartOf(replica.term) <= archived.term &&
-    replica.endOffset < archived.endOffset
-  )
 }
 
 /**
