@@ -43,6 +43,21 @@ async function restored(cluster: SimulatedCluster, ...flags: string[]) {
   return read(cluster, 'one', 'key')
 }
 
+/** `two` has lost its disk, and is led to its own snapshot and its own users. */
+async function expectOwnSnapshot(cluster: SimulatedCluster, flags: string[]) {
+  const message = await start(cluster, 'two', blog, ...flags)
+  const command = remedyIn(message, 'recover-to-choose').command('recover')
+  const { action, next } = await runRecover(cluster, 'two', command)
+  const own = cluster.logs('two', 'saved backup').at(-1).fields.path as string
+  expect([action, next]).toEqual(['choose', [expect.stringContaining(`--from ${own}`)]])
+  const bytes = cluster.bucket.objects.get(own.split('/').at(-1))
+  cluster.machine('two').disk.restore('/own.db', new Map([['/own.db', bytes]]))
+  const { access } = await runRecover(cluster, 'two', `${command} --from /own.db`)
+  expect(access.comparedWith).toBeUndefined()
+  await start(cluster, 'two', blog, ...flags)
+  expect(await read(cluster, 'two', 'key')).toBe('second')
+}
+
 describe('beside a continuous backup', () => {
   test.each([
     { first: [shop], second: [blog], error: 'belongs to member "shop"' },
@@ -127,22 +142,11 @@ describe('beside a continuous backup', () => {
       await start(cluster, 'two', blog, '--backup-every=3s', ...mode)
       await write(cluster, 'two', 'second')
       cluster.wipeDisk('two')
-      // This makes the first member's snapshot the newest.
       expect(await restored(cluster, shop)).toBe('first')
       await write(cluster, 'one', 'later')
       cluster.kill('one')
 
-      const message = await start(cluster, 'two', blog, ...(mode === scheduled ? mode : []))
-      const command = remedyIn(message, 'recover-to-choose').command('recover')
-      const { action, next } = await runRecover(cluster, 'two', command)
-      const own = cluster.logs('two', 'saved backup').at(-1).fields.path as string
-      expect([action, next]).toEqual(['choose', [expect.stringContaining(`--from ${own}`)]])
-      const bytes = cluster.bucket.objects.get(own.split('/').at(-1))
-      cluster.machine('two').disk.restore('/own.db', new Map([['/own.db', bytes]]))
-      const { access } = await runRecover(cluster, 'two', `${command} --from /own.db`)
-      expect(access.comparedWith).toBeUndefined()
-      await start(cluster, 'two', blog)
-      expect(await read(cluster, 'two', 'key')).toBe('second')
+      await expectOwnSnapshot(cluster, mode === scheduled ? mode : [])
       await cluster.advance(7000)
       expect(await restored(cluster, shop)).toBe('later')
     },
@@ -163,35 +167,49 @@ describe('beside scheduled snapshots', () => {
     expect(await start(cluster, 'one', shop, ...scheduled)).toContain(own.split('/').at(-1))
   })
 
+  test("another name recovers its own, although the first member's is newer", async () => {
+    const cluster = await withFirst(shop, ...scheduled)
+    await start(cluster, 'two', blog, ...scheduled)
+    await write(cluster, 'two', 'second')
+    cluster.wipeDisk('two')
+    await write(cluster, 'one', 'later')
+    await expectOwnSnapshot(cluster, scheduled)
+  })
+
   test('the same name exits, and is told what a separate cluster needs', async () => {
     const cluster = await withFirst(...scheduled)
     remedyIn(await start(cluster, 'two', ...scheduled), 'use-own-backup')
   })
 })
 
-test('three local members do not restore a cluster with which they share one name', async () => {
+test('three local members do not restore a cluster in which one had another name', async () => {
   const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3']
   const cluster = new SimulatedCluster({ names: hosts })
-  const launch = (names: string) => {
+  const launch = async (names: string) => {
     const list = hosts.map((host, at) => `${names[at]}=http://${host}:2380`)
-    for (const [at, host] of hosts.entries()) {
-      cluster.wipeDisk(host)
-      const identity = [`--name=${names[at]}`, `--initial-cluster=${list}`]
+    for (const host of hosts) cluster.wipeDisk(host)
+    // The others already wait when the member with another name starts.
+    for (const name of [...names].sort()) {
+      const host = hosts[names.indexOf(name)]
+      const identity = [`--name=${name}`, `--initial-cluster=${list}`]
       cluster.machine(host).start([...clusterFlags(host, hosts), ...common, ...identity])
+      await cluster.advance(1000)
     }
   }
-  launch('abc')
+  await launch('abc')
   await cluster.converged()
   await write(cluster, hosts[0], 'first')
+  // The search for a writer would outlast the member that exits, and hide its offer.
+  cluster.bucket.rejects = () => true
   for (const names of ['abz', 'ayc', 'xbc']) {
-    launch(names)
+    await launch(names)
     await cluster.advance(12_000)
     expect(cluster.running).toHaveLength(2)
     expect(
       hosts.filter((host) => cluster.machine(host).disk.has(`${dataDirectory}/member.json`)),
     ).toEqual([])
   }
-  launch('abc')
+  await launch('abc')
   await cluster.converged()
   expect(await read(cluster, hosts[2], 'key')).toBe('first')
 })

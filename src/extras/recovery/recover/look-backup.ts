@@ -4,7 +4,6 @@ import {
   findAbandonment,
   type History,
   latestTimelines,
-  listBaseSnapshots,
   listRestores,
   originsOf,
   type Point,
@@ -85,8 +84,7 @@ export async function lookAtBackup(
     // A renamed member has no scheduled snapshots under its new name, so the archive is another cluster's.
     if (newest && listsLookalikes(found.members, known) && listsAny(newest.members, known)) {
       const { location, hasRecords = false, snapshot } = found
-      if (!(await listBaseSnapshots(target, signal)).has(newest.name))
-        return { kind: 'empty', location, members: [], hasRecords, snapshot }
+      return { kind: 'empty', location, members: [], hasRecords, snapshot }
     }
     if (!isUsed) return { ...found, kind: 'empty' }
     const memberIds = found.members.map(({ id }) => id)
@@ -229,7 +227,6 @@ async function membersOf(
 }
 
 interface FoundSnapshot {
-  readonly name: string
   readonly members: readonly Addressed[]
   readonly facts: BackupFacts['snapshot']
 }
@@ -247,8 +244,8 @@ async function newestSnapshot(
       const snapshot = await EtcdSnapshot.open(await openObject(target, name, { signal }))
       const { members } = await snapshot.cluster()
       const facts = { location: target.locate(name), revision: snapshot.revision, dateMs }
-      if (!listsLookalikes(members, known)) return { name, members, facts }
-      lookalike ??= { name, members, facts }
+      if (!listsLookalikes(members, known)) return { members, facts }
+      lookalike ??= { members, facts }
     } catch (error) {
       if (!hasCode(error, 'data-corrupt', 'backup-not-found')) throw error
     }
