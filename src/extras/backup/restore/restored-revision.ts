@@ -31,3 +31,9 @@ export function raiseByToken(token: string): number {
   const count = Number(/-(\d{1,2})$/.exec(token)?.[1] ?? 0)
   return defaultRaise * (1 + 10 * count) + crc32(token)
 }
+
+/** The first token like `restored-2` that adds more than `raise`, if there is one. */
+export function tokenAbove(raise: number): string | undefined {
+  const tokens = Array.from({ length: 99 }, (_, at) => `restored-${at + 1}`)
+  return tokens.find((token) => raiseByToken(token) > raise)
+}
