@@ -1,4 +1,4 @@
-import type { Configuration, LogPosition, MemberId, Role } from '../../consensus/raft/index.js'
+import type { LogPosition, MemberId, Role } from '../../consensus/raft/index.js'
 import type { ReplicaDamage } from './damage.js'
 
 /**
@@ -16,7 +16,8 @@ export type ConditionListener = (
 
 export interface LogEnd {
   readonly last: LogPosition
-  readonly configuration: Configuration
+  readonly voters: readonly MemberId[]
+  readonly isQuorum: (members: { has(id: MemberId): boolean }) => boolean
   /** Whether reads see every record in the log that may have been acknowledged, unless a later leader has a newer log. */
   readonly isApplied: boolean
 }

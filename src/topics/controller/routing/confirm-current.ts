@@ -1,7 +1,6 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
-import { isVoter, membersOf, reachedByQuorum } from '../../../consensus/raft/index.js'
 import { LogEndResponse } from '../../../wire/index.js'
 import { isBehind, type PartitionGroups } from '../../partitions/index.js'
 import type { BrokerCalls } from './broker-calls.js'
@@ -42,12 +41,10 @@ async function compareLogs(
 ): Promise<void> {
   const own = broker.groups.logEnd(groupId)
   if (!own?.isApplied) throw new MetastoreError('not-leader')
-  const { configuration, last } = own
+  const { voters, isQuorum, last } = own
   const timeoutError = () => new MetastoreError('request-timed-out')
   const ends = new Map([[broker.memberId, last]])
-  const others = membersOf(configuration).filter(
-    (id) => id !== broker.memberId && isVoter(configuration, id),
-  )
+  const others = voters.filter((id) => id !== broker.memberId)
   // Waiting for more than a quorum exposes a voter that is back on an old disk.
   await Promise.allSettled(
     others.map(async (id) => {
@@ -59,8 +56,7 @@ async function compareLogs(
       ends.set(id, { index, term })
     }),
   )
-  const hasQuorum = reachedByQuorum(configuration, (id) => Number(ends.has(id))) === 1
-  if (!hasQuorum || ends.values().some((end) => isBehind(last, end)))
+  if (!isQuorum(ends) || ends.values().some((end) => isBehind(last, end)))
     throw new MetastoreError('not-leader')
 }
 

@@ -1,7 +1,13 @@
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type { PeerMessage } from '../../../consensus/driver/index.js'
 import { ReadyLoop } from '../../../consensus/driver/ready-loop.js'
-import { defaultRaftLimits, type MemberId, noMember, Raft } from '../../../consensus/raft/index.js'
+import {
+  defaultRaftLimits,
+  type MemberId,
+  noMember,
+  Raft,
+  reachedByQuorum,
+} from '../../../consensus/raft/index.js'
 import { RecordAges } from '../records/record-ages.js'
 import { Integrity } from '../recovery/integrity.js'
 import type { LogEnd, PartitionStatus } from '../status.js'
@@ -194,7 +200,12 @@ export class Replica {
       pending.every(
         (entry) => entry.data.length === 0 || (role === 'leader' && entry.term === term),
       )
-    return { last: { index: lastIndex, term: raft.lastTerm }, configuration, isApplied }
+    return {
+      last: { index: lastIndex, term: raft.lastTerm },
+      voters: this.state.replicas,
+      isQuorum: (members) => reachedByQuorum(configuration, (id) => Number(members.has(id))) === 1,
+      isApplied,
+    }
   }
 
   tick(nowMs: number): void {
