@@ -185,8 +185,11 @@ test('a restore at a new address also reports that beside scheduled snapshots', 
   expect([await reportsAfterStart(), await reportsAfterStart(...scheduled)]).toEqual([true, false])
 })
 
-test('a recovery from the archive at a new address claims it', async () => {
-  const cluster = await backedUp()
+test('a recovery from the archive at a new address claims it, also beside scheduled snapshots', async () => {
+  const cluster = await backedUp(scheduled)
+  cluster.kill('a')
+  await cluster.start('a')
+  await cluster.advance(8000)
   cluster.kill('a')
   const machine = cluster.addIsolatedMachine('z')
   const own = [...clusterFlags('z', ['z']), ...flags]
