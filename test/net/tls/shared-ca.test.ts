@@ -31,7 +31,7 @@ test.each([
   ['a peer CA under the client CA', [root], [left], [left], true],
   ['a client CA under the peer CA', [left], [root], [right], true],
   ['a link that only the caller has', [lower], [root], [lower, left], true],
-  ['a chain too long to search', [lower], [root], [lower, ...Array(9).fill(other), left], true],
+  ['a chain too long to search', [other], [root], Array(10).fill(root), true],
   ['separate CAs', [other], [root], [root], false],
   ['separate CAs under one root', [left], [right], [right, root], false],
 ])('with %s, a caller could be a user: %#', async (_, clientCas, peerCas, issuers, expected) => {
