@@ -123,6 +123,7 @@ export class ArchiveWriter {
   #state: WriterState = { name: 'detached' }
   #lastManifest: RunManifest | undefined
   #forkedTimeline: string | undefined
+  #begunTimeline: string | undefined
   #mustFork: boolean
   #archived = { index: 0, revision: 0 }
   /** Entries up to here are written at once, even if they change nothing. */
@@ -177,6 +178,11 @@ export class ArchiveWriter {
   get origin(): Origin | undefined {
     if (this.#role !== 'writer' || this.#tenure === undefined) return undefined
     return { timeline: this.#tenure.run.manifest.timeline, writer: this.#id }
+  }
+
+  /** The last timeline that this process began. */
+  get begunTimeline(): string | undefined {
+    return this.#begunTimeline
   }
 
   /** Whether this member has applied a change that is not known to be archived. */
@@ -422,6 +428,7 @@ export class ArchiveWriter {
     const hashes = this.#hashes
     const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes, log })
     this.#mustFork = false
+    if (start.kind === 'new') this.#begunTimeline = timeline
     this.#gaps.began(start, after)
     const tenure: Tenure = {
       timeline,

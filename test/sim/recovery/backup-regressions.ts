@@ -83,4 +83,10 @@ export const backupRegressions = [
     steps:
       '3 backup auto topics programs clocks: replicas 5, partition a, blackout, backup-down, replicas 8, race, old-disk a',
   },
+  {
+    fault: "the status passes between the first base of an old disk's timeline and its comparison",
+    seed: 711018,
+    steps:
+      '3 backup auto loopback topics clocks: kill b, blackout, lose-all, recover c time, revert-appends c 17',
+  },
 ]

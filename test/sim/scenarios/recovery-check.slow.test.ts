@@ -144,6 +144,25 @@ test.for([
   },
 )
 
+test('an old disk that begins a timeline has a problem until that is compared', async () => {
+  const cluster = await backedUp()
+  const machine = cluster.machine('a')
+  const old = cluster.copyOf(machine.disk)
+  // A grant has no revision, so the start does not notice that it is missing.
+  await cluster.complete(cluster.store('a').leaseGrant({ ttl: 600 }))
+  await cluster.stop('a')
+  machine.disk = old
+  const timelines = () => new Set(filesOf(cluster, '/run').map((name) => name.split('-')[0])).size
+  await cluster.start('a')
+  await cluster.until(() => timelines() === 2)
+  const seen = new Set<string>()
+  for (let ms = 0; ms < 3000; ms += 50) {
+    await cluster.advance(50)
+    seen.add((await problemsOf(cluster)).at(-1)?.split(':')[0])
+  }
+  expect([...seen]).toEqual(['backup-behind', 'backup-not-current'])
+})
+
 test('a change of voters is a problem until the backup has it', async () => {
   const cluster = await backedUp()
   cluster.bucket.readError = (name) => (name.endsWith('.members') ? 'backup-not-found' : undefined)

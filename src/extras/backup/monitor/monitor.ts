@@ -159,6 +159,7 @@ export class BackupMonitor {
     return {
       awaitsBase: timeline !== undefined && archivedIndex === 0,
       timeline: archivedIndex > 0 ? timeline : undefined,
+      hasBegun: timeline !== undefined && timeline === backup.begunTimeline,
       archivedRevision,
       gaps,
       isFailing: failing,
@@ -293,8 +294,9 @@ export class BackupMonitor {
     const rehearsal = await rehearse(found, standing, signal)
     const failure = rehearsalProblem({ ...this.#view, rehearsal }, data.configuration)
     this.#failures = failure ? this.#failures + 1 : 0
+    const rehearsedTimeline = standing.timeline ?? this.#view.rehearsedTimeline
     // A single failure may be a lost request, or a race with the writer.
-    if (this.#failures !== 1) this.#update({ rehearsal })
+    if (this.#failures !== 1) this.#update({ rehearsal, rehearsedTimeline })
     const error = errorOf(rehearsal)
     if (this.#failures > 1 && error && !signal.aborted)
       data.environment.logger.warn('cannot restore the backup', { error })

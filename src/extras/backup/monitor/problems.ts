@@ -116,7 +116,9 @@ export function spaceProblem(
 function lackedState(view: BackupView, subject: Subject): string | undefined {
   const { flags, standing, revision, isFresh } = subject
   if (!flags.restoreIfEmpty || revision <= 1) return undefined
-  if (standing.awaitsBase || (isFresh && !view.rehearsal))
+  // An old disk begins a timeline too, although its cluster is not fresh.
+  const isUnchecked = standing.hasBegun && view.rehearsedTimeline !== standing.timeline
+  if (standing.awaitsBase || isUnchecked || (isFresh && !view.rehearsal))
     return 'a checked snapshot of this cluster'
   const hasChanged = describeVoters(standing.members) !== describeVoters(view.members)
   return hasChanged && !standing.hasMembers ? 'the current members' : undefined

@@ -10,6 +10,8 @@ export interface Standing {
   readonly awaitsBase: boolean
   /** Set if it writes a timeline that has one. */
   readonly timeline: string | undefined
+  /** Whether this process began {@link timeline}, so that a restore may still choose another. */
+  readonly hasBegun: boolean
   readonly archivedRevision: number
   readonly gaps: number
   readonly isFailing: boolean
@@ -43,6 +45,8 @@ export interface Rival {
 export interface BackupView {
   /** Undefined until one has a result, and on a member that neither writes nor restores. */
   readonly rehearsal?: Rehearsal | undefined
+  /** The last timeline whose restore this member has rehearsed as its writer. */
+  readonly rehearsedTimeline?: string | undefined
   readonly rival?: Rival | undefined
   /** Whether this member has compared its timeline with the others, as the writer. */
   readonly hasCompared?: boolean
