@@ -180,9 +180,14 @@ const mirror = {
     flag('--to <urls>', 'Destination endpoints (default: 127.0.0.1:2379)'),
     flag('--prefix <text>', 'Copy only keys with this prefix (default: all keys)'),
     flag(
+      '--overwrite-once',
+      'Overwrite the keys that the destination has at the start, and delete those missing from ' +
+        'the source; use it to resume an earlier mirror',
+    ),
+    flag(
       '--overwrite',
-      'Overwrite existing keys and delete those missing from the source; also required to resume ' +
-        'an earlier mirror',
+      "Like --overwrite-once, but also discard the destination's later writes, and follow a " +
+        'restore of the source',
     ),
     dryRunFlag,
     flag('--max-txn-ops <number>', 'Maximum operations per destination transaction (default: 128)'),

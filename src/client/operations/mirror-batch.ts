@@ -87,7 +87,7 @@ function tooLargeError(operation: RequestOp): MetastoreError {
   const key = excerpt(`${(operation.requestPut ?? operation.requestDeleteRange)?.key}`)
   return new MetastoreError(
     'request-too-large',
-    `the key ${key} (${sizeOf(operation)} bytes) is too large for the destination; raise its --max-request-bytes, then mirror again with --overwrite`,
+    `the key ${key} (${sizeOf(operation)} bytes) is too large for the destination; raise its --max-request-bytes, then mirror again with --overwrite-once`,
   )
 }
 

@@ -51,6 +51,8 @@ export interface MirrorOptions {
    * deleted, even if the source has lost them or another client wrote them.
    */
   readonly mayOverwrite: boolean
+  /** Like `mayOverwrite`, but only for the keys that the destination has at the start. */
+  readonly mayOverwriteOnce?: boolean
   /** The destination's limit on operations per transaction. */
   readonly maxOperations: number
   readonly clock: Clock
@@ -101,7 +103,8 @@ export class Mirror {
   #position: Position = { revision: 0, keyCount: 0 }
   #session: LiveSession | undefined
   #recent = new RecentWrites()
-  readonly #record: CopyRecord
+  readonly #own = new OwnWrites()
+  readonly #record = new CopyRecord(this.#own)
   readonly #guard: WriteGuard
   #destinationCheck = new DestinationCheck()
   /** Cancels all requests. */
@@ -122,11 +125,9 @@ export class Mirror {
       signal: this.#halted,
       retry: (call) => this.#retry(call),
     })
-    const own = new OwnWrites()
-    this.#record = new CopyRecord(own)
     this.#guard = new WriteGuard({
       range: options.range,
-      own,
+      own: this.#own,
       read: this.#readDestination,
       txn: (request, onRetry) => this.#txn(request, onRetry),
       verify: () => this.#destinationCheck.confirm(this.#readDestination, options.range.key),
@@ -223,7 +224,7 @@ export class Mirror {
         const isLost = cause instanceof DestinationLostError
         // It may now be another cluster, with keys of its own.
         if (isLost && !mayOverwrite) {
-          throw new OverwriteNeededError(`${cause.message}; mirror again with --overwrite`)
+          throw new OverwriteNeededError(`${cause.message}; mirror again with --overwrite-once`)
         }
         const isReplaced = !isLost && hasCode(cause, 'cluster-mismatch', 'future-revision')
         const error = isReplaced
@@ -243,13 +244,15 @@ export class Mirror {
   }
 
   async #requireRoom(): Promise<void> {
-    const { destination, source, range, mayOverwrite } = this.#options
+    const { destination, source, range, mayOverwrite, mayOverwriteOnce } = this.#options
     const signal = this.#halted
-    await source.range({ ...range, limit: 1, keysOnly: true }, { signal })
-    const { kvs } = await destination.range({ ...range, limit: 1, keysOnly: true }, { signal })
-    if (kvs[0] !== undefined && !mayOverwrite) {
+    const firstKey = { ...range, limit: 1, keysOnly: true }
+    await source.range(firstKey, { signal })
+    const { header, kvs } = await destination.range(firstKey, { signal })
+    if (mayOverwriteOnce) this.#own.adopt(header?.revision ?? 0)
+    else if (kvs[0] !== undefined && !mayOverwrite) {
       throw configurationError(
-        `the destination already has keys, such as ${excerpt(kvs[0].key.toString())}. --overwrite replaces them, and deletes those that the source lacks, so preview it with --dry-run: after a restore of the source, they may be the only copy`,
+        `the destination already has keys, such as ${excerpt(kvs[0].key.toString())}. --overwrite-once replaces them, and deletes those that the source lacks, so preview it with --dry-run: after a restore of the source, they may be the only copy`,
       )
     }
   }
@@ -267,7 +270,7 @@ export class Mirror {
     const risk = await this.#record.findRisk(this.#pairs(revision), state)
     if (risk === undefined) return
     throw new OverwriteNeededError(
-      `${count === 0 ? 'the source is now empty' : risk}; to discard what only the destination has, mirror again with --overwrite`,
+      `${count === 0 ? 'the source is now empty' : risk}; to discard what only the destination has, mirror again with --overwrite-once`,
     )
   }
 
@@ -540,7 +543,7 @@ export class Mirror {
 function explainViolation(error: unknown): never {
   if (!hasCode(error, 'schema-violation')) throw error
   const advice =
-    'remove that schema from the destination (metastore schema remove PREFIX), and mirror again with --overwrite'
+    'remove that schema from the destination (metastore schema remove PREFIX), and mirror again with --overwrite-once'
   const message = `the destination rejected a write: ${error.message}; ${advice}`
   throw new MetastoreError(error.code, message, { cause: error })
 }

@@ -25,6 +25,11 @@ export class OwnWrites {
     return this.#runs.length >= this.#capacity
   }
 
+  /** Counts every write up to `revision` as the mirror's. Call before its first write. */
+  adopt(revision: number): void {
+    this.#condensed = revision
+  }
+
   add(revision: number): void {
     const run = this.#runs.at(-1)
     if (run !== undefined && revision <= run.last + 1) run.last = revision

@@ -154,6 +154,6 @@ function conflictError(change: 'written' | 'deleted', key: Buffer): OverwriteNee
       ? `another client has written ${name} at the destination`
       : `the destination has lost ${name}, or another client has deleted it`
   return new OverwriteNeededError(
-    `${problem}; stop the destination's writers, repeat at the source the changes that you want to keep, and mirror again with --overwrite, which discards the rest (preview it with --dry-run)`,
+    `${problem}; stop the destination's writers, repeat at the source the changes that you want to keep, and mirror again with --overwrite-once, which discards the rest (preview it with --dry-run)`,
   )
 }

@@ -115,7 +115,7 @@ const failures = [
   ['accept recovery-ignored --data-dir ~/data', 'has no member data'],
   ['snapshot delete ~', '--timeline is required'],
   ['accept no-quorum', 'cannot be accepted'],
-  ['mirror', '--overwrite replaces them'],
+  ['mirror', '--overwrite-once replaces them'],
   ['member remove a', 'is the only voter'],
   ['schema set a/ ~/strict.json', '"a/9" is required'],
   ['schema remove a/', '"a/" has no schema'],

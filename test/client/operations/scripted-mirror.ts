@@ -192,7 +192,11 @@ class ScriptedServer {
 }
 
 /** Starts a mirror of `a/`. The destination also has a key outside that prefix. */
-export async function start(prepare = (_source, _destination) => {}, mayOverwrite = false) {
+export async function start(
+  prepare = (_source, _destination) => {},
+  mayOverwrite = false,
+  mayOverwriteOnce = false,
+) {
   const [source, destination] = [new ScriptedServer(), new ScriptedServer()]
   const [clock, signal, forceSignal] = [new SettlingClock(), new CancelSource(), new CancelSource()]
   source.write({ 'a/1': 'old' })
@@ -204,6 +208,7 @@ export async function start(prepare = (_source, _destination) => {}, mayOverwrit
     destination: destination as never,
     range: { key: Buffer.from('a/'), rangeEnd: Buffer.from('a0') },
     mayOverwrite,
+    mayOverwriteOnce,
     maxOperations: 128,
     clock,
     signal,

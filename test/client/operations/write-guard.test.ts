@@ -41,6 +41,23 @@ describe.each([
     expect((await ended).code).toBe('cluster-mismatch')
   })
 
+  test('--overwrite-once replaces earlier keys, and spares a later write', async () => {
+    const resume = (source, destination) => {
+      prepare(source)
+      destination.write(many('x'))
+      destination.write({ 'a/1': 'stale', 'a/gone': 'x' })
+    }
+    const { source, destination, clock, log, expectCaughtUp } = await start(resume, false, true)
+    source.write({ 'a/x3': 'new' })
+    await clock.advance(3000)
+    expectCaughtUp()
+    const expected = { ...destination.contents, ...own }
+    destination.write(own)
+    source.write(changes)
+    await clock.advance(3000)
+    expect([destination.contents, log.at(-1)]).toEqual([expected, expect.stringMatching(conflict)])
+  })
+
   test('--overwrite follows it', async () => {
     const { source, destination, clock, expectCaughtUp } = await start(prepare, true)
     interleave(destination, own)

@@ -82,7 +82,7 @@ test.each(['from', 'to'])(
       expect([await mirror.ended, await keysOf(right)]).toEqual([1, before])
       expect(mirror.printed).toMatch(/another client has written 127 .*again with --overwrite/)
       await write(left, [putOp('127', 'own')])
-      await using _again = start(source, destination, '--overwrite')
+      await using _again = start(source, destination, '--overwrite-once')
       await expectEqual()
     } finally {
       left.close()

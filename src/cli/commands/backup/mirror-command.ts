@@ -28,6 +28,9 @@ export async function runMirror(
   if (!Number.isSafeInteger(maxOperations) || maxOperations < 1) {
     throw configurationError('--max-txn-ops: must be a positive integer')
   }
+  const { overwrite: mayOverwrite, 'overwrite-once': mayOverwriteOnce } = command.flags
+  if (mayOverwrite && mayOverwriteOnce)
+    throw configurationError('mirror: pass either --overwrite or --overwrite-once')
   const source = connectStore(flags.endpoints('from'), flags.connectOptions('from-'))
   const destination = connectStore(flags.endpoints('to'), flags.connectOptions('to-'))
   const isDryRun = command.flags['dry-run']
@@ -42,7 +45,8 @@ export async function runMirror(
     destination,
     maxOperations,
     range: prefixRange(toByteString(Buffer.from(flags.get('prefix') ?? ''))),
-    mayOverwrite: command.flags.overwrite,
+    mayOverwrite,
+    mayOverwriteOnce,
     clock: systemClock,
     ...signalsOf(process),
     onProgress: (progress) => report.show(progress),

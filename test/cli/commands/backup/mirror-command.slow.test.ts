@@ -163,7 +163,7 @@ test('the switch-over in the manual leaves a complete destination, also after an
   expect(await first.ended).toBe(1)
 
   line.isCut = false
-  await using second = new StartedMirror(...flags, '--overwrite')
+  await using second = new StartedMirror(...flags, '--overwrite-once')
   await waitFor('it has caught up', () => caughtUp.test(second.printed))
   await source.client.put('last', '2')
   void second.stop()
@@ -174,7 +174,7 @@ test('the switch-over in the manual leaves a complete destination, also after an
 test.each([
   ['source', 'the source is now empty'],
   ['destination', 'the destination has lost changes'],
-])('stops if the %s comes back empty, and continues with --overwrite', async (side, problem) => {
+])('stops if the %s comes back empty, and continues with --overwrite-once', async (side, problem) => {
   await using source = await createMetastore({ seed: { a: '1' } })
   await using destination = await createMetastore()
   await using empty = await createMetastore()
@@ -190,7 +190,7 @@ test.each([
   expect(await first.ended).toBe(1)
   expect(first.printed).toMatch(new RegExp(`incomplete: ${problem}.*again with --overwrite`))
   expect(await contentsOf(destination)).toEqual({ a: '1' })
-  await using _second = new StartedMirror(...flags, '--overwrite')
+  await using _second = new StartedMirror(...flags, '--overwrite-once')
   await (side === 'source' ? expectEqual(empty, destination) : expectEqual(source, empty))
 })
 
@@ -247,7 +247,7 @@ test("attaches leased keys to leases of its own, with the source's TTL", async (
   // Nobody renews the first mirror's leases, and an earlier release copied keys without any.
   const abandoned = await leaseOf('early')
   await destination.client.put('late', '2')
-  await using second = new StartedMirror(...flags, '--overwrite')
+  await using second = new StartedMirror(...flags, '--overwrite-once')
   await waitFor('it follows', () => second.printed.includes('following'))
   await destination.store.leaseRevoke({ id: abandoned })
   expect([await ttlOf('early'), await ttlOf('late')]).toEqual([600, 3600])
@@ -292,6 +292,7 @@ test.each([
   [['--from', 'a', 'b'], 'unexpected argument b'],
   [['--from', 'a', '--max-txn-ops', '0'], '--max-txn-ops'],
   [['--from', 'a', '--unknown'], '--unknown'],
+  [['--from', 'a', '--overwrite', '--overwrite-once'], 'either --overwrite or'],
 ])('rejects %j', async (words, problem) => {
   const mirror = new StartedMirror(...words)
   expect([await mirror.ended, mirror.printed]).toEqual([2, expect.stringContaining(problem)])
