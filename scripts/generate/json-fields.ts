@@ -78,7 +78,7 @@ Its \`changes.widens\` says whether anyone gains access, and \`comparedWith\` is
 A timeline has \`id\`, \`parent\`, \`clusterId\`, \`periods\` (from \`first\` to \`last\`, with their \`snapshots\` and \`segments\`) and \`gaps\` (between \`after\` and \`before\`). Each such point has \`revision\` and \`time\`.
 \`--verify\` adds \`verified\`, with the numbers of \`periods\`, \`snapshots\` and \`hashes\`. With a backup key, that also has \`keys\`, each with \`id\`, the number of \`objects\` that need it, and an \`example\``,
   mirror:
-    'one object per line: `state` (`copying`, `following`, `waiting`, `restarting` or `incomplete`), and `keys`, `behind` or `error`. A dry run has `added`, `changed` and `deleted`',
+    'one object per line: `state` (`copying`, `following`, `waiting`, `restarting` or `incomplete`), and `keys`, `behind` or `error`. A dry run has the counts `added`, `changed` and `deleted`, and the first 100 of each in `keys`',
   'topic create': `the topic, ${topic}`,
   'topic list': `an array of objects with ${topicSummary}`,
   'topic describe': `\`config\`, \`partitions\`, ${topicSummary}.

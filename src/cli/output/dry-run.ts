@@ -6,15 +6,17 @@ import { printResult } from './result.js'
 export interface Preview {
   /** Follows "would", such as `delete 2 keys`. */
   readonly action: string
+  /** Lines that precede the summary. */
+  readonly details?: readonly string[]
   /** The same facts for `--json`. */
   readonly fields: object
 }
 
 export function printPreview(
-  { action, fields }: Preview,
+  { action, details = [], fields }: Preview,
   command: ParsedCommand<{ readonly json: boolean }>,
   process: CommandProcess,
 ): Promise<void> {
   const text = `would ${action} (dry run: nothing was written)`
-  return printResult([text], { ...fields, dryRun: true }, command, process)
+  return printResult([...details, text], { ...fields, dryRun: true }, command, process)
 }

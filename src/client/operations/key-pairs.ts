@@ -1,3 +1,4 @@
+import { abridge } from '../../base/encoding/quoting.js'
 import type { KeyValue } from '../../wire/index.js'
 
 /** A key as a mirror's source and destination have it. At least one of them does. */
@@ -7,7 +8,26 @@ export interface KeyPair {
   readonly copy?: KeyValue
 }
 
-export type Difference = 'added' | 'changed' | 'deleted'
+type Difference = 'added' | 'changed' | 'deleted'
+
+/** How many keys of each difference a comparison names. */
+const maxNamedKeys = 100
+
+export interface Comparison extends Record<Difference, number> {
+  /** The first keys of each difference. */
+  readonly keys: Record<Difference, string[]>
+}
+
+export async function comparisonOf(pairs: AsyncIterable<KeyPair>): Promise<Comparison> {
+  const keys: Comparison['keys'] = { added: [], changed: [], deleted: [] }
+  const counts = { added: 0, changed: 0, deleted: 0 }
+  for await (const pair of pairs) {
+    if (isEqual(pair)) continue
+    const difference = differenceOf(pair)
+    if (++counts[difference] <= maxNamedKeys) keys[difference].push(abridge(pair.key.toString()))
+  }
+  return { ...counts, keys }
+}
 
 /** Merges two sequences that are in key order. */
 export async function* pairsOf(
@@ -35,7 +55,7 @@ export function isEqual({ original, copy }: KeyPair): boolean {
 }
 
 /** What copying an unequal pair does to the destination. */
-export function differenceOf({ original, copy }: KeyPair): Difference {
+function differenceOf({ original, copy }: KeyPair): Difference {
   if (copy === undefined) return 'added'
   return original === undefined ? 'deleted' : 'changed'
 }

@@ -27,7 +27,7 @@ import { LiveSession, type Position, type Read } from '../live/live-session.js'
 import type { RemoteStore } from '../transport/remote-store.js'
 import { CopyRecord } from './copy-record.js'
 import { DestinationCheck, DestinationLostError } from './destination-check.js'
-import { type Difference, differenceOf, isEqual, type KeyPair, pairsOf } from './key-pairs.js'
+import { type Comparison, comparisonOf, isEqual, type KeyPair, pairsOf } from './key-pairs.js'
 import { type LogMark, markOf, relationOf, statusIfAllowed } from './log-mark.js'
 import { MirrorBatch } from './mirror-batch.js'
 import { MirrorLeases } from './mirror-leases.js'
@@ -161,16 +161,12 @@ export class Mirror {
     })
   }
 
-  /** Counts what the first copy would change in the destination, and writes nothing. */
-  preview(): Promise<Record<Difference, number>> {
+  /** Finds what the first copy would change in the destination, and writes nothing. */
+  preview(): Promise<Comparison> {
     return this.#untilHalted(async () => {
-      const counts = { added: 0, changed: 0, deleted: 0 }
       await this.#requireRoom()
       const { header } = await this.#countSource()
-      for await (const pair of this.#pairs(header?.revision ?? 0)) {
-        if (!isEqual(pair)) counts[differenceOf(pair)]++
-      }
-      return counts
+      return comparisonOf(this.#pairs(header?.revision ?? 0))
     })
   }
 

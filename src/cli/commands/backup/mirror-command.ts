@@ -1,12 +1,17 @@
 import { type CancelSignal, CancelSource } from '../../../base/async/cancel-signal.js'
 import { prefixRange, toByteString } from '../../../base/encoding/bytes.js'
-import { abridge } from '../../../base/encoding/quoting.js'
+import { abridge, quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
-import { connectStore, Mirror, type MirrorProgress } from '../../../client/index.js'
+import {
+  connectStore,
+  Mirror,
+  type MirrorOptions,
+  type MirrorProgress,
+} from '../../../client/index.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'
-import { counted, printLine } from '../../output/printing.js'
+import { counted, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -14,7 +19,7 @@ import { sameSignalMs, stopSignals } from '../../stop-signals.js'
 import { ClientFlags } from '../shared/client-flags.js'
 
 /**
- * Runs `metastore mirror` until interrupted. Returns the exit code, which is 0 only for a complete copy.
+ * Runs `metastore mirror` until interrupted. Returns the exit code, which is 0 only if every change of the source was copied.
  * @throws MetastoreError with a user-facing message
  */
 export async function runMirror(
@@ -40,7 +45,7 @@ export async function runMirror(
     process.stderr,
     !isDryRun && command.flags.json,
   )
-  const mirror = new Mirror({
+  const options: MirrorOptions = {
     source,
     destination,
     maxOperations,
@@ -50,12 +55,15 @@ export async function runMirror(
     clock: systemClock,
     ...signalsOf(process),
     onProgress: (progress) => report.show(progress),
-  })
+  }
+  const mirror = new Mirror(options)
   let isComplete = false
+  let warning: string | undefined
   const work: Promise<Preview | undefined> = isDryRun
     ? previewOf(mirror)
-    : mirror.run().then((result) => {
+    : mirror.run().then(async (result) => {
         isComplete = result
+        if (isComplete) warning = await differenceWarning(options)
         return undefined
       })
   // Client sockets do not keep the process alive.
@@ -63,8 +71,10 @@ export async function runMirror(
     source.close()
     destination.close()
     report.end()
+    if (warning !== undefined) printProblem(process.stderr, warning)
     // The last status has not changed if the mirror had caught up before.
-    if (isComplete && process.stderr.isTTY) process.stderr.write('the destination is complete\n')
+    else if (isComplete && process.stderr.isTTY)
+      process.stderr.write('the destination is complete\n')
   })
   if (preview !== undefined) await printPreview(preview, command, process)
   return isDryRun || isComplete ? 0 : 1
@@ -87,8 +97,42 @@ function signalsOf(process: CommandProcess): { signal: CancelSignal; forceSignal
 
 async function previewOf(mirror: Mirror): Promise<Preview> {
   const fields = await mirror.preview()
-  const { added, changed, deleted } = fields
-  return { action: `add ${counted(added, 'key')}, change ${changed} and delete ${deleted}`, fields }
+  const { added, changed, deleted, keys } = fields
+  const listed = (verb: string, named: string[], count: number) => [
+    ...named.map((key) => `${verb} ${quote(key)}`),
+    ...(count > named.length
+      ? [`${verb} ${count - named.length} more; narrow the list with --prefix`]
+      : []),
+  ]
+  const details = [
+    ...listed('add', keys.added, added),
+    ...listed('change', keys.changed, changed),
+    ...listed('delete', keys.deleted, deleted),
+  ]
+  const action = `add ${counted(added, 'key')}, change ${changed} and delete ${deleted}`
+  return { action, details, fields }
+}
+
+/** The writers are stopped during the last comparison, so it must be brief. */
+const lastComparisonMs = 2000
+
+/** A running mirror notices another client's write only when the source changes that key too. */
+async function differenceWarning(options: MirrorOptions): Promise<string | undefined> {
+  const hasFlag = options.mayOverwrite || options.mayOverwriteOnce
+  const advice = `add ${hasFlag ? '' : '--overwrite-once '}--dry-run to this command`
+  const signal = new CancelSource()
+  const deadline = options.clock.schedule(lastComparisonMs, () => signal.abort(undefined))
+  try {
+    const mirror = new Mirror({ ...options, mayOverwrite: true, signal, onProgress() {} })
+    const { added, changed, deleted, keys } = await mirror.preview()
+    const [key] = [...keys.changed, ...keys.added, ...keys.deleted]
+    if (key === undefined) return undefined
+    return `the two sides differ in ${counted(added + changed + deleted, 'key')}, such as ${quote(key)}, because a client has written to the destination, or to the source since the stop; to list them, ${advice}`
+  } catch {
+    return `every change was copied, but the check for other clients' writes at the destination did not finish; to compare the two sides, ${advice}`
+  } finally {
+    deadline.cancel()
+  }
 }
 
 /** Interval between progress lines when the output is not a terminal. */

@@ -93,6 +93,25 @@ test('copies existing keys and replicates each transaction atomically', async ()
   expect(mirror.printed).toMatch(/following: 0 revisions behind\n$/)
 })
 
+test("a stop reports the destination's own changes, and a dry run names them", async () => {
+  await using source = await createMetastore({ seed: { 'app/a': 'secret', 'app/b': 'secret' } })
+  await using destination = await createMetastore()
+  const [from, to] = [source.endpoints.join(), destination.endpoints.join()]
+  const words = ['--from', from, '--to', to, '--prefix', 'app/']
+  await using mirror = new StartedMirror(...words)
+  await waitFor('the copy', () => mirror.printed.includes('following: 0'))
+  const own = Array.from({ length: 101 }, (_, at) => putOp(`app/own\n${at}`, 'secret'))
+  const success = [putOp('app/a', 'own secret'), deleteOp('app/b'), putOp('other', ''), ...own]
+  await destination.store.txn({ success })
+  expect(await mirror.stop()).toBe(0)
+  expect(mirror.printed).toContain('differ in 103 keys, such as "app/a"')
+  const preview = new StartedMirror(...words, '--overwrite-once', '--dry-run')
+  expect(await preview.ended).toBe(0)
+  expect(preview.printed).toContain('add "app/b"\nchange "app/a"\ndelete "app/own\\n0"\n')
+  expect(preview.printed).toContain('delete 1 more')
+  expect(preview.printed).not.toContain('secret')
+})
+
 test("a range deletion spares the destination's own keys", async () => {
   await using source = await createMetastore({ seed: { a1: '', a2: '', a4: '' } })
   await using destination = await createMetastore()
@@ -174,25 +193,28 @@ test('the switch-over in the manual leaves a complete destination, also after an
 test.each([
   ['source', 'the source is now empty'],
   ['destination', 'the destination has lost changes'],
-])('stops if the %s comes back empty, and continues with --overwrite-once', async (side, problem) => {
-  await using source = await createMetastore({ seed: { a: '1' } })
-  await using destination = await createMetastore()
-  await using empty = await createMetastore()
-  await using from = await Line.to(source.endpoints.join())
-  await using to = await Line.to(destination.endpoints.join())
-  const flags = ['--from', from.endpoint, '--to', to.endpoint]
-  await using first = new StartedMirror(...flags)
-  await waitFor('it follows', () => first.printed.includes('following'))
-  const line = side === 'source' ? from : to
-  line.cut()
-  line.port = Number(empty.endpoints.join().split(':').at(-1))
-  line.isCut = false
-  expect(await first.ended).toBe(1)
-  expect(first.printed).toMatch(new RegExp(`incomplete: ${problem}.*again with --overwrite`))
-  expect(await contentsOf(destination)).toEqual({ a: '1' })
-  await using _second = new StartedMirror(...flags, '--overwrite-once')
-  await (side === 'source' ? expectEqual(empty, destination) : expectEqual(source, empty))
-})
+])(
+  'stops if the %s comes back empty, and continues with --overwrite-once',
+  async (side, problem) => {
+    await using source = await createMetastore({ seed: { a: '1' } })
+    await using destination = await createMetastore()
+    await using empty = await createMetastore()
+    await using from = await Line.to(source.endpoints.join())
+    await using to = await Line.to(destination.endpoints.join())
+    const flags = ['--from', from.endpoint, '--to', to.endpoint]
+    await using first = new StartedMirror(...flags)
+    await waitFor('it follows', () => first.printed.includes('following'))
+    const line = side === 'source' ? from : to
+    line.cut()
+    line.port = Number(empty.endpoints.join().split(':').at(-1))
+    line.isCut = false
+    expect(await first.ended).toBe(1)
+    expect(first.printed).toMatch(new RegExp(`incomplete: ${problem}.*again with --overwrite`))
+    expect(await contentsOf(destination)).toEqual({ a: '1' })
+    await using _second = new StartedMirror(...flags, '--overwrite-once')
+    await (side === 'source' ? expectEqual(empty, destination) : expectEqual(source, empty))
+  },
+)
 
 test('splits a large transaction, and stops at a value that needs a higher limit', async () => {
   await using folder = await temporaryFolder('mirror')
