@@ -19,10 +19,13 @@ test('a restore is rejected once its token has served, and until then can be rep
       {},
     )
   async function restoreAll(some: string[], flags: string) {
+    let printed = ''
     for (const name of some) {
       const { code, err } = await restore(name, flags)
       expect(code, err).toBe(0)
+      printed += err
     }
+    return printed
   }
   const moveAway = (name: string, to: string) =>
     renameSync(cluster.path(`${name}/data`), cluster.path(`${name}/${to}`))
@@ -36,7 +39,7 @@ test('a restore is rejected once its token has served, and until then can be rep
 
   const token = '--initial-cluster-token restored-1'
   for (const name of names) moveAway(name, 'original')
-  await restoreAll(['a'], token)
+  expect(await restoreAll(['a'], token)).toBe('')
   moveAway('a', 'unused')
   await restoreAll(['a', 'b'], token)
   const target = await openTarget(backups, { keyFile: cluster.path('admin/backup.key') })
@@ -73,6 +76,9 @@ test('a restore is rejected once its token has served, and until then can be rep
 
   const next = remedyIn(err, 'restore-with-next-token').command('--initial-cluster-token')
   expect(next).toBe('--initial-cluster-token restored-2')
-  await restoreAll(names, next)
+  expect(await restoreAll(['a'], next)).not.toContain('can miss events')
+  // Without old data, nothing shows what the cluster has reached.
+  rmSync(cluster.path('b/original'), { recursive: true })
+  expect(await restoreAll(['b', 'c'], next)).toContain('can miss events')
   expect(await write(names)).toBeGreaterThan(used)
 }, 120_000)

@@ -47,6 +47,8 @@ export interface RestoreFileOptions
   readonly keyFile?: string | undefined
   /** Default: by the clock for a single member, and by the token for a member of a cluster. */
   readonly raisedBy?: number | undefined
+  /** Whether other copies show that the cluster has not reached the restored revision. */
+  readonly isAhead?: boolean
 }
 
 /** Like {@link restoreDataDirectory}, but avoids the revisions of earlier restores. */
@@ -76,7 +78,8 @@ export async function restoreFromFile(
     const warnings = failures.slice(0, 1).map(describeUnread)
     if (target === undefined || siblings === undefined) {
       const restored = await restoreDataDirectory(options, files)
-      if (given.raisedBy === undefined && !isAlone) warnings.push(orderWarning(restored, options))
+      if (given.raisedBy === undefined && !isAlone && !given.isAhead)
+        warnings.push(orderWarning(restored, options))
       return { ...restored, warnings, isArchived: false }
     }
     const { catalogue, restores } = siblings
@@ -128,16 +131,16 @@ function orderWarning(
   { configuration, environment }: RestoreFileOptions,
 ): string {
   const risk =
-    'if the cluster has already been restored since this snapshot was saved, watchers can miss events, unless that restore had this file and a token with a lower number, as restored-1 is to restored-2'
+    'watchers can miss events if this cluster was already restored or recovered after the snapshot was saved'
   // The number depends on the clock, and members with different numbers split. So only one prints it.
   const [first] = configuration.initialCluster.map(({ name }) => name).sort()
   if (configuration.name !== first)
-    return `${risk}; in that case, follow the advice that this command prints for member ${first}`
+    return `${risk}.\nIf so, follow any advice that this command prints for member ${first}`
   const dateMs = environment.clock.dateMs()
   const revisions = String(
     revisionByClock(dateMs, revision + defaultRaise) - revision + addedRevisions,
   )
-  return `${risk}; ${advise('bump-if-restored-before', { revisions, step: String(defaultRaise) })}`
+  return `${risk}.\n${advise('bump-if-restored-before', { revisions, step: String(defaultRaise) })}`
 }
 
 /** Returns undefined if the snapshot is the only backup in its directory, as a copy would be. */

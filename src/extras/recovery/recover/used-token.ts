@@ -43,37 +43,47 @@ interface Search extends Pick<Run, 'configuration' | 'environment'> {
   readonly memberId: bigint
   /** A copy that has reached this revision is in the way of the restore. */
   readonly least: number
+  /** The snapshot's revision and members. */
+  readonly saved: number
+  readonly savedIds: ReadonlySet<bigint>
 }
 
-/** A copy that is in the way. */
+/** A copy of a cluster's data. */
 interface Finding {
   readonly location: string
   readonly revision: number
   /** Whether this member has run there. If only others have, this may be the last run of one restore. */
   readonly hasRun: boolean
+  /** Whether it continues the snapshot, and is known to stay below the restored revision. */
+  readonly isBehind?: boolean
 }
 
 /**
  * A member's old data or a backup may be missing or unreadable, and then shows nothing.
  * @param raisedBy `--bump-revision`
+ * @returns whether there are such copies, and the restore is ahead of them all
  * @throws MetastoreError `configuration-invalid`
  */
 export async function requireUnusedToken(
   run: Pick<Run, 'configuration' | 'environment'>,
   source: Source,
   raisedBy: number | undefined,
-): Promise<void> {
+): Promise<boolean> {
   const { initialCluster, initialClusterToken: token } = run.configuration
   // A single member goes by its clock.
-  if (initialCluster.length < 2 || raisedBy === 0) return
-  const read = async (file: EtcdSnapshot) => Math.max(file.revision, file.compactedRevision)
-  const saved = await withSnapshot(source.path, read, source.files)
+  if (initialCluster.length < 2 || raisedBy === 0) return false
+  const read = async (file: EtcdSnapshot) => ({
+    saved: Math.max(file.revision, file.compactedRevision),
+    savedIds: new Set((await file.cluster().catch(() => undefined))?.members.map(({ id }) => id)),
+  })
+  const { saved, savedIds } = await withSnapshot(source.path, read, source.files)
   const raise = raisedBy ?? raiseByToken(token)
   const least = saved + raise - (raise >= defaultRaise ? margin : 0)
-  const search = { ...run, least, memberId: identityFromFlags(run.configuration).memberId }
+  const { memberId } = identityFromFlags(run.configuration)
+  const search = { ...run, least, saved, savedIds, memberId }
   const found = [...(await searchOldData(search)), ...(await searchBackups(search, source))]
   const proof = found.find(({ hasRun }) => hasRun)
-  if (proof === undefined) return
+  if (proof === undefined) return found.length > 0 && found.every(({ isBehind }) => isBehind)
   const needed = Math.max(...found.map(({ revision }) => revision)) + margin - saved
   const next = raisedBy === undefined ? tokenAbove(needed) : undefined
   const revisions = String(defaultRaise * (1 + Math.floor(needed / defaultRaise)))
@@ -97,9 +107,14 @@ async function searchOldData(search: Search): Promise<Finding[]> {
     const neighbor = join(dirname(own), name)
     for (const directory of [neighbor, join(neighbor, basename(own))]) {
       const identities = await readIdentities({ fileSystem, directory }).catch(() => undefined)
-      if (identities === undefined || identities.restoredRevision < search.least) continue
-      const hasRun = identities.admitted.has(search.memberId)
-      found.push({ location: directory, revision: identities.restoredRevision, hasRun })
+      if (identities === undefined) continue
+      const { admitted, restoredRevision: revision } = identities
+      const isInWay = revision >= search.least
+      // A recovery raises the revision without recording that here, but its members have new IDs.
+      const isKnown =
+        revision > search.saved || (admitted.size > 0 && search.savedIds.isSupersetOf(admitted))
+      const hasRun = isInWay && admitted.has(search.memberId)
+      found.push({ location: directory, revision, hasRun, isBehind: isKnown && !isInWay })
     }
   }
   return found
@@ -138,7 +153,11 @@ async function searchBackup(search: Search, target: Target): Promise<Finding[]> 
     await addSnapshot(name).catch(() => {})
   for (const timeline of catalogue.timelines) {
     const { revision } = timeline.end
-    if (revision < search.least) continue
+    if (revision < search.least) {
+      if (revision >= search.saved)
+        found.push({ location: target.locate(), revision, hasRun: false, isBehind: true })
+      continue
+    }
     const base = timeline.periods.at(-1)?.bases.at(-1)
     if (base !== undefined) await addSnapshot(base.snapshot).catch(() => {})
     const hasRun =
