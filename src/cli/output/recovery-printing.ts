@@ -6,6 +6,7 @@ import {
   type PeerFacts,
   type RecoveryFacts,
 } from '../../extras/recovery/recover/facts.js'
+import { isSoleMember } from '../../extras/recovery/recover/former-voters.js'
 import type { RecoveryPlan, SeedPlan } from '../../extras/recovery/recover/plan.js'
 import { lossLines } from './loss-printing.js'
 import { formatTable } from './printing.js'
@@ -118,7 +119,8 @@ export function accessJson(plan: RecoveryPlan): object | undefined {
   return { comparedWith, kept: plan.keptAccess !== undefined, changes, droppedUsers, unread, notes }
 }
 
-export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: RecoveryPlan): string[] {
+export function planLines(facts: RecoveryFacts, plan: RecoveryPlan): string[] {
+  const { local, name, peerUrls } = facts
   if (plan.action !== 'seed' && plan.action !== 'join')
     return [`${headings[plan.action]}: ${plan.reason}.`]
   const keepsData = plan.action === 'seed' && plan.source === 'local'
@@ -127,7 +129,9 @@ export function planLines({ local, name, peerUrls }: RecoveryFacts, plan: Recove
       ? [`Plan: join the cluster at ${plan.peerUrls[0]} (${plan.reason}).`]
       : [
           `Plan: recover from the ${keepsData ? 'local data' : plan.source} (${plan.reason}).`,
-          `Member ${name} will serve alone until the others join it at ${peerUrls.join(', ')}.`,
+          isSoleMember(facts)
+            ? `Member ${name} will serve as the only member.`
+            : `Member ${name} will serve alone until the others join it at ${peerUrls.join(', ')}.`,
         ]),
     ...(keepsData || local.kind === 'empty'
       ? []

@@ -6,6 +6,7 @@ import { configurationError } from '../../../base/errors/errors.js'
 import { silentLogger } from '../../../base/logging/logger.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
 import { hasUnusedRestore, type RecoveryFacts } from '../../../extras/recovery/recover/facts.js'
+import { isSoleMember } from '../../../extras/recovery/recover/former-voters.js'
 import type { RecoveryPlan } from '../../../extras/recovery/recover/plan.js'
 import {
   type Recovery,
@@ -154,9 +155,10 @@ function report(
   const obstacle = start?.obstacle
   const next = [...plan.next, ...(obstacle?.split('\n') ?? [])]
   if (isDone || action === 'nothing') next.push(`start member ${facts.name} as usual`)
-  if (isDone && action === 'seed')
+  const isSole = action === 'seed' && isSoleMember(facts)
+  if (isDone && action === 'seed' && !isSole)
     next.push('on each other machine in turn: run metastore recover, and start the member')
-  if (isDone) next.push('when all have started: metastore status --check')
+  if (isDone) next.push(`${isSole ? 'then' : 'when all have started'}: metastore status --check`)
   const lines = wasShown ? [] : findingLines(facts)
   const state = obstacle === undefined ? 'ready to start' : 'prepared, but cannot start yet'
   if (isDone) lines.push(`Member ${facts.name} is ${state}.`)

@@ -36,6 +36,12 @@ export function awaitedBy(facts: RecoveryFacts, forkId: string): AwaitedMembers 
   }
 }
 
+/** Whether the recovered cluster is complete with its seed. */
+export function isSoleMember(facts: RecoveryFacts): boolean {
+  const { voters, members } = awaitedBy(facts, '0')
+  return voters < 2 && members.length < 2
+}
+
 /** A seed that was no member has been configured for this recovery, so its list is up to date. */
 function withNewMachines(facts: RecoveryFacts, recorded: Voters): Voters {
   if (isAmong(recorded.members, facts)) return recorded

@@ -50,10 +50,11 @@ test('recover shows its findings, and acts only on a stopped member after a yes'
     code: 0,
     out: expect.stringContaining('Nothing to recover'),
   })
-  expect(await runLine(restore, {}, 'y\n', true)).toMatchObject({
-    code: 0,
-    out: expect.stringContaining(`Its old data is in ${dataDirectory}`),
-  })
+  const { code, out } = await runLine(restore, {}, 'y\n', true)
+  expect(code).toBe(0)
+  expect(out).toContain(`Its old data is in ${dataDirectory}`)
+  expect(out).toContain('will serve as the only member')
+  expect(out).not.toContain('other machine')
 })
 
 test('status --check fails after a recovery, until the operator removes the missing member', async () => {
