@@ -27,8 +27,8 @@ export const startupRemedies = {
     text: ([update, allowed]) =>
       `If a member has moved to that host, run \`${update}\` as root. If there is no quorum, or the certificate names no host, restart the members that reject it with \`${allowed}\`, listing the common names of every member's peer server and client certificates.`,
   }),
-  'move-peer-host': safe<'id'>({
-    commands: ({ id }) => [`etcdctl member update ${id} --peer-urls=URL`],
+  'move-peer-host': safe<'id' | 'urls'>({
+    commands: ({ id, urls }) => [`etcdctl member update ${id} --peer-urls=${urls}`],
     text: ([update]) =>
       `If you are moving the member to that host, first run \`${update}\` as root.`,
   }),

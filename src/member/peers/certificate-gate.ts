@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { asProgram } from '../../base/caller.js'
+import { excerpt, shellWord } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import { RateLimitedLogger } from '../../base/logging/logger.js'
@@ -171,6 +172,7 @@ export class CertificateGate {
     if (!this.#users.fits(certificate, [request], true)) return advise('name-peer-certificates')
     const replaced = members.find(({ name }) => name === request.replaces)
     if (replaced === undefined) return advise('add-peer-host')
-    return advise('move-peer-host', { id: toHexId(replaced.id) })
+    const urls = shellWord(excerpt(request.peerUrls.join(',')))
+    return advise('move-peer-host', { id: toHexId(replaced.id), urls })
   }
 }

@@ -1,4 +1,4 @@
-import { quote } from '../../base/encoding/quoting.js'
+import { excerpt, quote, shellWord } from '../../base/encoding/quoting.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
 import type { MemberInfo } from './members.js'
@@ -18,7 +18,7 @@ export function requireRecordedUrls(
   const id = toHexId(replaced.id)
   throw new MetastoreError(
     'permission-denied',
-    `authentication is enabled and peers have no certificates, so member ${id} can only be replaced at its recorded peer URL; to move it, first run as root: etcdctl member update ${id} --peer-urls=<new URLs>`,
+    `authentication is enabled and peers have no certificates, so member ${id} can only be replaced at its recorded peer URL; to move it, first run as root: etcdctl member update ${id} --peer-urls=${shellWord(excerpt(peerUrls.join(',')))}`,
   )
 }
 

@@ -66,9 +66,12 @@ test('a machine on a new host joins once root has followed the remedy', async ()
     return failure?.reason ?? ''
   }
 
-  const { values } = remedyIn(await denial('d', 'c'), 'move-peer-host')
+  const { message } = await start('c', { ...members, c: 'd' }, '--replace=c').catch((e) => e)
+  expect(message.match(/member update/g), message).toHaveLength(1)
+  expect(message).not.toContain('.;')
+  const { values } = remedyIn(message, 'move-peer-host')
   expect(JSON.stringify(a.lines)).toContain(`member update ${values.id}`)
-  await store.cluster.updateMember({ id: BigInt(`0x${values.id}`), peerUrls: [urlOf('d')] })
+  await store.cluster.updateMember({ id: BigInt(`0x${values.id}`), peerUrls: [values.urls] })
   const moved = await start('c', { ...members, c: 'd' }, '--replace=c')
   await expect.poll(() => moved.member.store.auth.status().enabled, patience).toBe(true)
   await expect.poll(() => names(a), patience).toEqual(['a', 'b', 'c'])
