@@ -71,13 +71,17 @@ export function removalAdvice(
 ): string[] {
   const etcdctl = (name: string, operands: string[], flags: string[] = []) =>
     `run: etcdctl ${name} ${printedArguments(operands, flags, endpoints)}`
-  const advice = (kept: readonly KeptGrant[], remedy: string) =>
-    `it keeps ${describeGrants(kept)}; to remove that, ${remedy}`
+  const advice = (kept: readonly KeptGrant[], remedy: string, removed = 'that') =>
+    `it keeps ${describeGrants(kept)}; to remove ${removed}, ${remedy}`
   const byRole = Map.groupBy(grants, ({ role }) => role)
   const own = byRole.get(ownRole(user)) ?? []
   byRole.delete(ownRole(user))
   const lines = [...byRole].map(([role, kept]) =>
-    advice(kept, etcdctl('user revoke-role', [user, role])),
+    advice(
+      kept,
+      etcdctl('user revoke-role', [user, role]),
+      'that and all other access that the role gives this user',
+    ),
   )
   const hasFlags = ({ permission }: KeptGrant) => flagsOf(permission).length > 0
   for (const grant of own.filter((each) => !hasFlags(each))) {

@@ -134,7 +134,12 @@ test.each([
     `--read ${topic}`,
     '--read __metastore/topics/',
   ],
-  ['--admin', '--write a/', '--write a/', 'etcdctl user revoke-role u root'],
+  [
+    '--admin',
+    '--write a/',
+    '--write a/',
+    'role gives this user, run: etcdctl user revoke-role u root',
+  ],
 ])('after %s and %s, removing %s fails', async (other, own, removed, remedy) => {
   const { run, users } = await start()
   for (const flags of [other, own]) await run(`user add u --cert-only --all ${flags}`.trim())
