@@ -66,7 +66,10 @@ export function planRestore(facts: StartFacts): StartPlan {
   const { flags, archive } = facts
   if (archive.kind === 'unreachable') {
     const reason = 'cannot reach the backup to restore; retrying'
-    const hint = 'check --backup-directory and its credentials'
+    // The error has the real path, which `status` must not show.
+    const hint = isS3Url(flags.backups?.directory ?? '')
+      ? 'check --backup-directory and its credentials'
+      : "check --backup-directory and its permissions. If it is missing, mount it or, for a new backup, run as the member's user: mkdir -p BACKUP_DIRECTORY"
     return { kind: 'wait', reason, missing: [archive.error.message], hint }
   }
   const lookalike = findLookalike(facts)

@@ -169,7 +169,7 @@ test('status names no path, and an aborted start frees the ports', async () => {
   )
   const status = () => post(endpoint, 'metastore/cluster/status')
   await waitFor('the reason', async () => (await status()).includes('cannot reach the backup'))
-  expect(await status()).toContain('Check --backup-directory and its credentials')
+  expect(await status()).toContain('mkdir -p BACKUP_DIRECTORY')
   expect(await status()).not.toContain('unmounted')
   closing.abort()
   await expect(started).rejects.toThrow()
