@@ -54,14 +54,14 @@ interface Finding {
   readonly revision: number
   /** Whether this member has run there. If only others have, this may be the last run of one restore. */
   readonly hasRun: boolean
-  /** Whether it continues the snapshot, and is known to stay below the restored revision. */
+  /** Whether it is known to stay below the restored revision. A backup is not, because it may lag. */
   readonly isBehind?: boolean
 }
 
 /**
  * A member's old data or a backup may be missing or unreadable, and then shows nothing.
  * @param raisedBy `--bump-revision`
- * @returns whether there are such copies, and the restore is ahead of them all
+ * @returns whether there is old data, and the restore is ahead of every copy
  * @throws MetastoreError `configuration-invalid`
  */
 export async function requireUnusedToken(
@@ -153,11 +153,7 @@ async function searchBackup(search: Search, target: Target): Promise<Finding[]> 
     await addSnapshot(name).catch(() => {})
   for (const timeline of catalogue.timelines) {
     const { revision } = timeline.end
-    if (revision < search.least) {
-      if (revision >= search.saved)
-        found.push({ location: target.locate(), revision, hasRun: false, isBehind: true })
-      continue
-    }
+    if (revision < search.least) continue
     const base = timeline.periods.at(-1)?.bases.at(-1)
     if (base !== undefined) await addSnapshot(base.snapshot).catch(() => {})
     const hasRun =
