@@ -9,7 +9,7 @@ test.for([
   '1 backup: wait, wait, backup-lose 10, backup-wait',
   '1 backup: wait, wait, backup-damage 2',
   '1 backup: wait, backup-rot 0',
-  '3 backup loopback: twin, stranger 1, stranger 2',
+  '3 backup loopback: twin, stranger 1, stranger 1, stranger 2',
   '1 backup: twin',
   '1 backup topics: retention 2, blackout, wipe a, recover a backup',
 ])('the rules hold for %s', async (steps) => {

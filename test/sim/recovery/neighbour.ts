@@ -35,11 +35,13 @@ export async function startStranger(stage: Stage, count: string): Promise<void> 
   // A target that shows nothing of production is free for anyone.
   if (site.backup.losses > 0 || site.backup.held.length === 0) return
   const chosen = strangerFlags[Number(count) % strangerFlags.length]
-  const list = site.names.map((name) => `other-${name}=http://${loopbackHostOf(name)}:2380`)
+  // Under an earlier stranger's names, it would be that cluster after the loss of its disks.
+  const prefix = `other${Math.floor(site.nowMs)}`
+  const list = site.names.map((name) => `${prefix}-${name}=http://${loopbackHostOf(name)}:2380`)
   const members = site.names.map((name) => {
     const host = loopbackHostOf(name)
     const backup = site.flagsOf(name).filter((flag) => /^--backup-(directory|key)/.test(flag))
-    const identity = [`--name=other-${name}`, `--initial-cluster=${list}`]
+    const identity = [`--name=${prefix}-${name}`, `--initial-cluster=${list}`]
     const flags = [...clusterFlags(host, []), ...site.commonFlags, ...identity, ...backup]
     return { host, flags: [...flags, ...chosen] }
   })
