@@ -12,6 +12,7 @@ import { isAtRevision, type KeyValue, putOp, rangeOp } from '../../wire/index.js
 import type { StoreCalls } from '../concurrency/index.js'
 import type { ClientContext } from '../context.js'
 import { hasMovedBack, type Position } from './position.js'
+import { TopicCalls } from './topic-calls.js'
 
 /** The next record to process, by partition. */
 export type Positions = ReadonlyMap<number, Position>
@@ -28,6 +29,8 @@ type MovedBackListener = (partition: number, position: Position | undefined) => 
 /** A named consumer's key. The consumer that started last owns it. Calls must not overlap. */
 export class StoredOffsets {
   readonly #calls: StoreCalls
+  readonly #topics: TopicCalls
+  readonly #topic: string
   readonly #key: Buffer
   readonly #name: string
   readonly #onMovedBack: MovedBackListener
@@ -41,12 +44,14 @@ export class StoredOffsets {
 
   /** @param onMovedBack must apply the change to the positions that {@link save} was given */
   constructor(
-    { calls, keys }: Pick<ClientContext<unknown>, 'calls' | 'keys'>,
+    { calls, keys, connection }: Pick<ClientContext<unknown>, 'calls' | 'keys' | 'connection'>,
     topic: string,
     name: string,
     onMovedBack: MovedBackListener,
   ) {
     this.#calls = calls
+    this.#topics = new TopicCalls(connection.rpc)
+    this.#topic = topic
     this.#name = `${offsetsFolder}${topic}/${name}`
     this.#key = keys.encode(this.#name)
     this.#onMovedBack = onMovedBack
@@ -89,7 +94,8 @@ export class StoredOffsets {
   /**
    * The first call takes the name over. Offsets that the cluster has cleared are not stored again,
    * and those that have moved back are reported instead of overwritten.
-   * @throws MetastoreError `revision-mismatch` if another consumer has taken it since
+   * @throws MetastoreError `revision-mismatch` if another consumer has taken it since, or
+   * `topic-not-found` if a restore has brought back an earlier topic and its offsets
    */
   async save(topic: StoredTopic, positions: Positions): Promise<void> {
     const key = this.#key
@@ -117,6 +123,8 @@ export class StoredOffsets {
       if (this.#isOwner && (found === undefined || this.#isTakeover(found))) throw this.#lostError()
       const current = found && parseOffsets(found.value.toString())
       if (this.#isOwner && current?.isDeleted === true && current.topicId === topic.topicId) return
+      if (current !== undefined && current.topicId !== topic.topicId)
+        await this.#topics.describe(this.#topic, undefined, topic.topicId)
       this.#followBack(topic, found)
       this.#revision = found?.modRevision ?? 0
     }

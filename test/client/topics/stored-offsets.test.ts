@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { StoredOffsets } from '../../../src/client/topics/stored-offsets.js'
 import { createMetastore } from '../../support/embedded-server.js'
 
@@ -9,7 +10,7 @@ test("a consumer keeps its name when a restore brings back its predecessor's off
   const offsetsAt = (server: () => typeof original) => {
     const calls = { txn: (request) => server().store.txn(request) }
     return new StoredOffsets(
-      { calls, keys: { encode: Buffer.from } } as never,
+      { calls, keys: { encode: Buffer.from }, connection: {} } as never,
       't',
       'c',
       (partition, to) => positions.set(partition, to),
@@ -42,7 +43,7 @@ const at = (offset: number, checksum?: number, id = '') => ({
   epochs: [{ id, offset: 0 }],
 })
 
-function offsetsIn({ store }: Awaited<ReturnType<typeof createMetastore>>) {
+function offsetsIn({ store }: Awaited<ReturnType<typeof createMetastore>>, rpc = {}) {
   const [positions, moves, faults] = [new Map(), [], { losesResponses: false }]
   const txn = async (request) => {
     const response = await store.txn(request)
@@ -50,7 +51,7 @@ function offsetsIn({ store }: Awaited<ReturnType<typeof createMetastore>>) {
     return response
   }
   const calls = { txn, range: (request) => store.range(request) }
-  const context = { calls, keys: { encode: Buffer.from } } as never
+  const context = { calls, keys: { encode: Buffer.from }, connection: { rpc } } as never
   const stored = new StoredOffsets(context, 't', 'c', (partition, to) => {
     positions.set(partition, to)
     moves.push(to)
@@ -90,3 +91,22 @@ test("neither a predecessor's progress nor an unconfirmed write counts as a rest
   await save(at(1, 1))
   expect(moves).toEqual([])
 })
+
+test.for([
+  { existing: 1, outcome: undefined },
+  { existing: 7, outcome: 'topic-not-found' },
+])(
+  "a consumer replaces another topic's offsets only if its own exists: topic $existing",
+  async ({ existing, outcome }) => {
+    await using server = await createMetastore()
+    const call = async (_, { topicId }) => {
+      if (topicId !== existing) throw new MetastoreError('topic-not-found', 'it has another ID')
+      return {}
+    }
+    const client = server.client.json()
+    await client.put('__consumers/t/c', { topicId: 7, owner: 'earlier', offsets: { 0: 3 } })
+    const saving = offsetsIn(server, { call }).save(at(5, 5))
+    expect(await saving.catch(({ code }) => code)).toBe(outcome)
+    expect(await client.get('__consumers/t/c')).toMatchObject({ topicId: existing })
+  },
+)

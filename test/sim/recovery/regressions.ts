@@ -187,4 +187,10 @@ export const regressions = [
     seed: 79100155,
     steps: '5 backup auto: blackout, recover d backup, lose-idle, shrink a',
   },
+  {
+    fault: 'the consumer of a re-created topic overwrites the restored offsets of the earlier one',
+    seed: 5001171,
+    steps:
+      '3 backup auto topics programs clocks: revert-appends b 89, kill ac, blackout, recover b time',
+  },
 ]
