@@ -32,6 +32,8 @@ export class RecordOracle {
   grownMs = -Infinity
   /** How often the operator has accepted the loss of a partition. */
   acceptedLosses = 0
+  /** Whether a machine has returned to an old disk. */
+  hasOldDisks = false
   readonly #disks = new Map<string, Holdings>()
   readonly #images = new Map<string, Holdings>()
   readonly #everHeld = new Map<string, Set<string>>()
@@ -160,6 +162,7 @@ export class RecordOracle {
 
   /** Raft does not survive a replica that takes back what it has acknowledged. */
   revert(name: string): void {
+    this.hasOldDisks = true
     const before = this.#everHeld.get(name) ?? []
     this.#disks.set(name, this.#images.get(name))
     const kept = this.#heldBy(name)

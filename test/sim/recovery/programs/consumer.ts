@@ -79,7 +79,7 @@ class Worker {
   async supervise(): Promise<void> {
     // Each accepted loss is a rewind of its own.
     let excused = 0
-    let rewoundAt: number | undefined
+    const rewinds = new Set<string>()
     for (let skipsGap = false; ; await pause(this.connected.process, restartMs)) {
       const { code, message } = await this.run(this.hasOnGap || skipsGap).catch((error) => error)
       this.isBusy = false
@@ -88,9 +88,13 @@ class Worker {
       // Unread records that are gone stop every start, until the operator follows the message.
       skipsGap = message.includes('no longer has offsets')
       if (code !== 'offset-out-of-range' || skipsGap) continue
-      if (rewoundAt === this.reconnects && ++excused > this.stage.oracle.records.acceptedLosses)
+      const { site, oracle } = this.stage
+      // A restore rewinds a whole cluster. Without a backup, old disks rewind each partition separately.
+      const isSeparate = !site.has('backup') && oracle.records.hasOldDisks
+      const rewind = `${this.reconnects} ${isSeparate ? /^partition \d+/.exec(message)?.[0] : 'all'}`
+      if (rewinds.has(rewind) && ++excused > oracle.records.acceptedLosses)
         this.report('a consumer fails again', message)
-      rewoundAt = this.reconnects
+      rewinds.add(rewind)
     }
   }
 
