@@ -16,7 +16,7 @@ interface ClientPortsOptions {
 }
 
 /**
- * Keeps the client ports of a member without data closed while its peers can serve. etcd's clients
+ * Keeps the client ports of a member without data closed while its peers can serve, or restore a backup. etcd's clients
  * route around a closed port, but not around an error. The metrics ports stay open for probes.
  */
 export class ClientPorts {
@@ -41,13 +41,13 @@ export class ClientPorts {
   }
 
   /** Takes the latest finding about the peers. */
-  observe(canPeersServe: boolean): void {
-    if (this.#isFinal || canPeersServe === this.#isClosed) this.#cancelChange()
-    else if (canPeersServe && this.#listener === undefined) void this.#change(true)
+  observe(shouldClose: boolean): void {
+    if (this.#isFinal || shouldClose === this.#isClosed) this.#cancelChange()
+    else if (shouldClose && this.#listener === undefined) void this.#change(true)
     else {
-      const delayMs = canPeersServe ? closeAfterMs : reopenAfterMs
+      const delayMs = shouldClose ? closeAfterMs : reopenAfterMs
       this.#pendingChange ??= this.#options.clock.schedule(delayMs, () => {
-        void this.#change(canPeersServe)
+        void this.#change(shouldClose)
       })
     }
   }
@@ -84,9 +84,7 @@ export class ClientPorts {
       if (this.#listener === undefined) return
       if (!isClosed) return this.#listener.resume()
       this.#listener.suspend()
-      this.#options.logger.info(
-        'other members can serve; closed the client port until this member has its data',
-      )
+      this.#options.logger.info('closed the client port until this member has its data')
     }
     return this.#changing.run(apply).catch(this.#options.onError)
   }

@@ -31,6 +31,7 @@ import { logStart } from './log-start.js'
 import { bootstrapFlags } from './plan-later.js'
 import { awaitKey, mayRestore, ownOffer } from './plan-loading.js'
 import { directoryOf, type FoundDisk, readDisk, readDiskState } from './read-disk.js'
+import type { Wait } from './start-plan.js'
 import { copyOriginOf } from './start-plan.js'
 import { Waiting } from './waiting.js'
 
@@ -138,12 +139,13 @@ async function decideAndInstall(
     const listener = await serveOffer(startup, identity, () => offer())
     attempt.defer(() => listener.close())
   })
-  const start = await decide(startup, inquiry, async (wait) => {
+  const onWait = async (wait: Wait): Promise<void> => {
     const { facts } = inquiry
     waiting.report(wait, facts)
     const isAwaited = etcd || mayRestore(facts)
     if (isAwaited && peersToAsk(facts).length > 0) await listen()
-  })
+  }
+  const start = await decide(startup, inquiry, onWait, (wait) => waiting.report(wait))
   waiting.decided(start, inquiry.facts)
   const setsAside = state.kind === 'data' ? copyOriginOf(start, inquiry.facts) : undefined
   const decision = { start, etcd, archive: inquiry.archive, setsAside }

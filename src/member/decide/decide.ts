@@ -16,22 +16,33 @@ export const pollIntervalMs = 100
 /** Time for the others to collect this member's offer, and so to fail for the same reason. */
 const lingerMs = 10 * pollIntervalMs
 
+const probing: Wait = {
+  kind: 'wait',
+  reason: 'checking that no running member writes to the backup',
+  missing: [],
+  closesClientPorts: true,
+}
+
+type OnProbe = (wait: Wait) => void
+
 /**
  * Plans the start with the latest facts, until the plan is no longer to wait.
  * @param onWait is awaited before each wait
+ * @param onProbe is told that the member begins to look for a live writer of its backup
  * @throws the error of a rejection; `data-directory-unusable` if joining takes too long
  */
 export async function decide(
   startup: ConnectedStartup,
   inquiry: Inquiry,
   onWait: (wait: Wait) => Promise<unknown>,
+  onProbe: OnProbe,
 ): Promise<Start> {
   const { clock, signal } = startup.environment
   const { requestTimeoutMs } = peerTimeouts(startup.configuration.electionTimeoutMs)
   let joiningSinceMs = clock.nowMs()
   for (; ; await inquiry.next()) {
     signal?.throwIfAborted()
-    const planned = await planAndRemember(startup, inquiry)
+    const planned = await planAndRemember(startup, inquiry, onProbe)
     checkExposure(startup, inquiry.facts, planned)
     const isRequest = 'peers' in planned
     const plan = isRequest ? await requestReplacement(startup, planned, inquiry.limitsFor) : planned
@@ -57,12 +68,16 @@ export async function decide(
 async function planWithLatestArchive(
   { configuration, environment: { logger, signal } }: ConnectedStartup,
   inquiry: Inquiry,
+  onProbe: OnProbe,
 ): Promise<StartPlan> {
   const first = planStart(inquiry.facts)
   const isRestore = first.kind === 'restore'
   if (!configuration.restoreIfEmpty || (!isRestore && first.kind !== 'create')) return first
   // Names and addresses do not tell a lost disk from a second cluster with the same flags.
-  if (isRestore) logger.info('checking that no running member writes to the backup')
+  if (isRestore) {
+    logger.info(probing.reason)
+    onProbe(probing)
+  }
   const hasLiveWriter = isRestore && (await abortable(inquiry.hasLiveWriter(), signal))
   // A member may have archived more between the last read and its loss.
   await abortable(inquiry.readArchive(), signal)
@@ -72,9 +87,13 @@ async function planWithLatestArchive(
   return hasLiveWriter ? reject(restoreError(liveWriterError())) : plan
 }
 
-async function planAndRemember(startup: ConnectedStartup, inquiry: Inquiry): Promise<StartPlan> {
+async function planAndRemember(
+  startup: ConnectedStartup,
+  inquiry: Inquiry,
+  onProbe: OnProbe,
+): Promise<StartPlan> {
   const { markers } = startup
-  const plan = await planWithLatestArchive(startup, inquiry)
+  const plan = await planWithLatestArchive(startup, inquiry, onProbe)
   const { facts } = inquiry
   const location = directoryOf(startup)
   if (facts.disk.kind === 'empty' || facts.disk.kind === 'lost') {

@@ -108,7 +108,8 @@ export function planRestore(facts: StartFacts): StartPlan {
   // The members' lists can differ, so only a voter loads.
   const loaders = members.filter(({ id }) => voters.some((voter) => voter.id === id))
   const wait = awaitLoader(facts, { ...identity, initialMembers: loaders }, 'the backup')
-  return wait ?? { kind: 'restore', reason: "all of the backup's voters are empty", identity }
+  if (wait !== undefined) return { ...wait, closesClientPorts: true }
+  return { kind: 'restore', reason: "all of the backup's voters are empty", identity }
 }
 
 /** The member still offers the archive's revision, so that no peer loads less. */

@@ -27,6 +27,8 @@ export interface Wait {
   readonly hint?: string
   /** Whether the member exits if the wait outlasts the time allowed for joining. */
   readonly expires?: boolean
+  /** Whether an automatic restore is under way. Clients must see an outage, because `no leader` cancels their watches. */
+  readonly closesClientPorts?: boolean
 }
 
 export interface Rejection {

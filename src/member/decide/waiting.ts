@@ -28,6 +28,8 @@ export class Waiting {
   #current = { reason: '', sinceMs: 0 }
   #listening: Promise<WaitingListener | undefined> | undefined
   #state: () => WaitingState
+  #canPeersServe = false
+  #isRestoring = false
 
   constructor(startup: Startup, openTls: () => Promise<MemberTls>) {
     const { configuration, audit, clientPorts } = startup
@@ -60,7 +62,8 @@ export class Waiting {
   }
 
   observe(facts: StartFacts): void {
-    this.#clientPorts?.observe(peersWithData(facts).some(canServe))
+    this.#canPeersServe = peersWithData(facts).some(canServe)
+    this.#updatePorts()
   }
 
   /** Logs a wait that lasts. A recovery's waits come before there are any `facts`. */
@@ -70,6 +73,8 @@ export class Waiting {
       problem: waitProblem(wait, facts ?? { flags }),
       othersHaveData: facts !== undefined && peersWithData(facts).length > 0,
     })
+    this.#isRestoring = wait.closesClientPorts === true
+    this.#updatePorts()
     const { reason, missing, hint } = wait
     const nowMs = environment.clock.nowMs()
     if (this.#current.reason !== reason) this.#current = { reason, sinceMs: nowMs }
@@ -82,6 +87,8 @@ export class Waiting {
     const reason = isLoading ? "loading the cluster's data" : 'opening its data directory'
     const problem = waitProblem({ kind: 'wait', reason, missing: [] }, { flags })
     this.#state = () => ({ problem, othersHaveData: false })
+    this.#isRestoring = false
+    this.#updatePorts()
     if (!isLoading) this.#timer?.cancel()
   }
 
@@ -89,6 +96,10 @@ export class Waiting {
   async settle(): Promise<WaitingListener | undefined> {
     this.#timer?.cancel()
     return this.#listening
+  }
+
+  #updatePorts(): void {
+    this.#clientPorts?.observe(this.#canPeersServe || this.#isRestoring)
   }
 }
 
