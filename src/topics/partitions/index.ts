@@ -7,7 +7,7 @@ export {
 export { countRecords } from './records/record-batch.js'
 export { type Cut, hasAllExpired, type RecordSpan, SpanMeter } from './records/record-span.js'
 export type { Retention } from './records/record-store.js'
-export { historyStartOf, isBehind } from './recovery/rebuild-plan.js'
+export { historyStartOf } from './recovery/rebuild-plan.js'
 export { type ReplicaCopy, readReplicaCopies } from './recovery/replica-copy.js'
 export {
   type RecordRun,

@@ -2,7 +2,8 @@ import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import { LogEndResponse } from '../../../wire/index.js'
-import { isBehind, type PartitionGroups } from '../../partitions/index.js'
+import type { PartitionGroups } from '../../partitions/index.js'
+import { isBehind } from '../../partitions/recovery/rebuild-plan.js'
 import type { BrokerCalls } from './broker-calls.js'
 
 /** How long a member that hangs delays a read. */
