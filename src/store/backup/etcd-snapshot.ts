@@ -304,8 +304,8 @@ export class EtcdSnapshot implements StateContents {
     this.auth = {
       isEnabled: valueNamed(small.auth, 'authEnabled')?.[0] === 1,
       revision: Number(valueNamed(small.auth, 'authRevision')?.readBigInt64BE() ?? 1n),
-      users: small.authUsers.map(({ value }) => User.decode(value)),
-      roles: small.authRoles.map(({ value }) => Role.decode(value)),
+      users: small.authUsers.map(({ key, value }) => storedUnder(key, User.decode(value))),
+      roles: small.authRoles.map(({ key, value }) => storedUnder(key, Role.decode(value))),
       ...(removedNames && { removedNames }),
       ...(removedMachines && { removedMachines }),
     }
@@ -474,6 +474,12 @@ export function raiseRevision(
       yield [{ main: revision, sub: 0, isDeletion: false, keyValue }]
     },
   }
+}
+
+/** A user or role is stored under its name. A damaged name could give its access to somebody else. */
+function storedUnder<T extends { readonly name: Buffer }>(key: Buffer, record: T): T {
+  if (!record.name.equals(key)) throw new Error('a user or role is stored under another name')
+  return record
 }
 
 /** Runs `read`, wrapping any error as `data-corrupt`. */

@@ -62,6 +62,15 @@ const zeroModRevision: Damage = (file) => {
   return replaced(file, at + untilModRevision.length, Uint8Array.of(0))
 }
 
+/** Changes a byte in the name of a user's record, but not in the record's key. */
+function renameUser(offset: number, byte: number): Damage {
+  return (file) => {
+    const at = file.indexOf('\x0a\x03ann')
+    expect(at).toBeGreaterThan(0)
+    return replaced(file, at + offset, Uint8Array.of(byte))
+  }
+}
+
 test('a damaged file is either restored, or rejected in one line without leftovers', async () => {
   await using folder = await temporaryFolder('damaged')
   const whole = await database()
@@ -87,7 +96,10 @@ test('a damaged file is either restored, or rejected in one line without leftove
       }
       await rm(dataDirectory, { recursive: true, force: true })
     }),
-    { numRuns: cases(100), examples: [[[zeroModRevision]]] },
+    {
+      numRuns: cases(100),
+      examples: [[[zeroModRevision]], [[renameUser(2, 0xff)]], [[renameUser(0, 0x2a)]]],
+    },
   )
 })
 
