@@ -59,9 +59,11 @@ interface Neighbour {
 async function visit({ site, oracle }: Stage, members: Neighbour[]): Promise<string | undefined> {
   const { backup, cluster } = site
   const uploads = new Set<string>()
+  let hasWritten = false
   const { onChangeRequest } = cluster.bucket
   cluster.bucket.onChangeRequest = (host, change, name) => {
     if (host !== 'neighbour') return
+    hasWritten = true
     if (!cluster.bucket.objects.has(name)) uploads.add(name)
     else if (change === 'delete' && !uploads.has(name))
       oracle.report(rule, "a cluster deletes another's file", name)
@@ -85,7 +87,8 @@ async function visit({ site, oracle }: Stage, members: Neighbour[]): Promise<str
   for (const machine of machines) machine.kill()
   cluster.bucket.onChangeRequest = onChangeRequest
   await backup.audit()
-  if (backup.held.length === 0 || backup.held.includes(ownKey))
+  // Production keeps writing, and what it does to its own backup is for the other rules.
+  if (hasWritten && (backup.held.length === 0 || backup.held.includes(ownKey)))
     oracle.report(rule, "a cluster takes over another's backup", `${backup.restored.error ?? ''}`)
   return store ? undefined : (failure ?? 'it waits')
 }
