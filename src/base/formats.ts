@@ -41,6 +41,8 @@ const storedFormats = {
   topicDeletion: { name: 'topic deletion record', introducedIn: { 1: '0.5.0' } },
   /** A key under `__metastore/lineages/`. Earlier releases ignore it, and its absence needs no migration. */
   partitionLineage: { name: 'partition lineage', introducedIn: { 1: '0.9.0' } },
+  /** The optional field `namedEnd` in its hold. Earlier releases drop it. Without it, the longest copy wins. */
+  namedEnd: { name: 'named end', introducedIn: { 1: '0.12.0' } },
   /** In a topic's `config`. Earlier releases keep but ignore it. Its absence needs no migration: `status` asks. */
   singleCopyMark: { name: 'single-copy mark', introducedIn: { 1: '0.11.0' } },
   /** A member row. It stays at 1 without early compaction, and at 2 if that needs a retention. Earlier releases read 3 as 1. */

@@ -36,6 +36,7 @@ test('a lineage of format 1 keeps every field of its hold', () => {
       revision: 9,
       untilMs: 1000,
       isRestored: true,
+      namedEnd: { endOffset: 7, lastMs: 900 },
       isAccepted: true,
     },
   })

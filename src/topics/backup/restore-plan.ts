@@ -16,6 +16,7 @@ import {
   idIn,
   leaderKey,
   lineageKey,
+  type SavedSpan,
   type Standing,
   substitute,
   type TopicMetadata,
@@ -29,20 +30,20 @@ interface InitialMember {
   readonly name: string
 }
 
+/** Only a continuous backup gives the optional fields. */
+type RestoredSpan = Pick<SavedSpan, 'firstOffset' | 'endOffset'> & Partial<SavedSpan>
+
 /** How the restore goes into the partitions' lineages. */
 export interface Resumption {
-  readonly spans:
-    | ReadonlyMap<
-        bigint,
-        { readonly firstOffset: number; readonly endOffset: number; readonly term?: number }
-      >
-    | undefined
+  readonly spans: ReadonlyMap<bigint, RestoredSpan> | undefined
   readonly epochId: string
   /** Names the first epoch. Undefined for a new cluster, in which no old copy counts. */
   readonly origin: string | undefined
   /** Which partitions wait for copies on the machines: all, those that already did, or none. */
   readonly holds: 'all' | 'held' | 'none'
   readonly untilMs: number | undefined
+  /** Whether the operator has named the source, which then outranks the copies that contradict it. */
+  readonly isNamed?: boolean | undefined
 }
 
 /**
@@ -109,14 +110,18 @@ export class RestorePlan {
     const isHeld = holds === 'all' || (holds === 'held' && lineage?.hold !== undefined)
     // An earlier hold is of an earlier moment.
     const untilMs = lineage?.hold?.untilMs ?? resumption.untilMs
+    const { endOffset = 0, lastMs = 0, missing } = spans?.get(groupId) ?? {}
+    // After a cut or a hole, the time may not be that of the last batch.
+    const isExact = untilMs === undefined && missing === 0 && lastMs > 0
     const hold = {
       ...holdAt(placement),
       untilMs,
       isRestored: true,
       restoredTerm: spans?.get(groupId)?.term,
       restoredOffset: spans?.get(groupId)?.firstOffset,
+      ...(resumption.isNamed && { namedEnd: isExact ? { endOffset, lastMs } : undefined }),
     }
-    const epoch = { id, offset: spans?.get(groupId)?.endOffset ?? 0, term: 1 }
+    const epoch = { id, offset: endOffset, term: 1 }
     if (isHeld) this.held.add(groupId)
     this.#put(
       lineageKey(groupId),

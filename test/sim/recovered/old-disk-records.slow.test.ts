@@ -4,28 +4,9 @@ import { describe, expect, test, vi } from 'vitest'
 import { RecordReader } from '../../../src/archive/format/index.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { archive, statusOf } from './archived-site.js'
+import { appendedSince, start } from './old-disk-site.js'
 import { backupFlags, settleMs } from './site.js'
 import { TopicSite } from './topic-site.js'
-
-/** `revert` kills every member, and puts back the named disks, which lack `second` and `third`. */
-async function appendedSince(names: string, replicas: number, before = ['first']) {
-  const site = await TopicSite.open({ flags: backupFlags, names, replicas })
-  const { cluster } = site
-  await cluster.advance(3000)
-  await archive(site, ...before)
-  const disks = new Map([...names].map((it) => [it, cluster.copyOf(cluster.machine(it).disk)]))
-  await archive(site, 'second', 'third')
-  const revert = (old: string) => {
-    site.killAll()
-    for (const name of old) cluster.machine(name).disk = disks.get(name)
-  }
-  return { site, cluster, revert }
-}
-
-async function start(site: TopicSite, names: Iterable<string> = site.names) {
-  site.launch(...names)
-  await site.cluster.converged()
-}
 
 const wasHeld = ({ cluster, names }: TopicSite) =>
   names.some((name) => cluster.logs(name).some(({ message }) => message.includes('an old disk')))

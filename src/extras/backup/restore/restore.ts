@@ -104,6 +104,8 @@ export interface RestoreOptions extends InstallOptions {
    * then continues for its clients, so it keeps as much history as fits.
    */
   readonly isLoader?: boolean | undefined
+  /** Whether the operator has named the source of a recovery. */
+  readonly isNamed?: boolean | undefined
   /** The last known Raft term, which the restore raises. Default: the snapshot's. */
   readonly term?: number | undefined
   /** What members are known to have reached beyond the source. The restore continues above it. */
@@ -276,6 +278,7 @@ export async function restore(
       origin: isLoader ? (source.timeline ?? `before-${epochId}`) : undefined,
       holds: source.holds ?? 'none',
       untilMs: source.untilMs,
+      isNamed: options.isNamed,
     })
     if (found !== undefined && !isLoader) {
       const clusterId = plan.clusterId(identity.clusterId, found.summary.checksum)

@@ -115,6 +115,8 @@ export function seedLosses(facts: RecoveryFacts, source: History | undefined): s
   )
   const losses =
     newer.length > 0 ? [`the records in ${naming(newer)} that are newer than the source`] : []
+  if (facts.from === 'backup' && lacksWrites && standings.length > 0)
+    losses.push(`any records in ${naming(standings)} at offsets at which the backup has others`)
   // Nothing returns from a history that is given up, even what it had copied from an earlier one.
   const forkId = backup?.hasRecords ? lastForkId(backup) : undefined
   if (forkId && source && !source.ancestry?.some(({ id }) => id === forkId) && standings.length > 0)

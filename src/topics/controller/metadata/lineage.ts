@@ -28,6 +28,12 @@ export interface Placement {
   readonly revision: number
 }
 
+export interface NamedEnd {
+  readonly endOffset: number
+  /** The time of the last append. */
+  readonly lastMs: number
+}
+
 export interface Hold extends Placement {
   /** The revision at which it began, and so absent from its first write. Later recoveries keep it. */
   readonly id?: number | undefined
@@ -39,6 +45,8 @@ export interface Hold extends Placement {
   readonly restoredTerm?: number | undefined
   /** Where they should begin. The replica begins later if the backup has lost the first ones. */
   readonly restoredOffset?: number | undefined
+  /** Their end, if the operator has named that backup. A copy with another batch there was given up. */
+  readonly namedEnd?: NamedEnd | undefined
   /** Whether the operator has chosen to wait no longer for machines. */
   readonly isAccepted?: boolean | undefined
   /** Whether the operator has chosen to do without a backup that cannot be read. */
@@ -87,6 +95,7 @@ const schema = v.object({
       isRestored: flag,
       restoredOffset: v.optional(v.number()),
       restoredTerm: v.optional(v.number()),
+      namedEnd: v.optional(v.object({ endOffset: v.number(), lastMs: v.number() })),
       isAccepted: flag,
       skipsBackup: flag,
     }),

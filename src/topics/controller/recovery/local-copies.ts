@@ -3,11 +3,13 @@ import { MetastoreError } from '../../../base/errors/errors.js'
 import { Broker, PartitionCopy } from '../../../wire/index.js'
 import type { RecordSource, ReplicaCopy } from '../../partitions/index.js'
 import { hasAllExpired } from '../../partitions/records/record-span.js'
+import { historyOf } from '../../partitions/recovery/rebuild-plan.js'
 import type { BrokerContext } from '../context.js'
 import type { Lineage } from '../metadata/lineage.js'
 import type { Standing, Standings } from '../metadata/standings.js'
 import { advanceHold, endsBeforeArchive, judgeCopy, leaderlessTerm } from './choose-source.js'
 import type { LineageChange } from './holds.js'
+import { contradicts } from './rewinds.js'
 import type { RecoverySources, StoppedDisk } from './sources.js'
 
 /** The copies on this machine: its own replicas, and those in data that was set aside. Calls must not overlap. */
@@ -102,7 +104,7 @@ export class LocalCopies {
       const usable = copy && judgeCopy(copy, disk, groupId, standing, origin)
       if (copy === undefined || usable === undefined) continue
       const { offset } = usable
-      const { untilMs, restoredTerm } = standing.lineage?.hold ?? {}
+      const { untilMs, restoredTerm, namedEnd } = standing.lineage?.hold ?? {}
       const restored =
         copy.last.term === leaderlessTerm ? disk.standings?.get(groupId)?.lineage?.hold : undefined
       // The restore has cut this replica already, and the backup knew more about wrong clocks.
@@ -127,6 +129,9 @@ export class LocalCopies {
         Math.max(copy.last.term, standing.placement.term)
       // Any witness outranks a copy from another epoch.
       const term = Number.isFinite(offset) ? 0 : ownTerm
+      // A later history has replaced the backup's records with the operator's consent.
+      const isRival = source !== '' && historyOf(term) <= historyOf(restoredTerm ?? 0)
+      if (namedEnd && isRival && (await contradicts(copy, namedEnd, signal))) continue
       described.push(
         PartitionCopy.create({
           ...span,

@@ -1,5 +1,8 @@
+import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import type { PartitionCopy } from '../../../wire/index.js'
+import type { ReplicaCopy } from '../../partitions/index.js'
 import { headerOf, isGap } from '../../partitions/records/record-batch.js'
+import type { NamedEnd } from '../metadata/lineage.js'
 import type { SavedCopies } from './sources.js'
 
 /**
@@ -34,6 +37,23 @@ export async function findRewound(
     }
   })
   return rewound
+}
+
+/** Whether a copy has other records than the named backup, as after an old disk has rewound one of the two. */
+export async function contradicts(
+  copy: Pick<ReplicaCopy, 'batches' | 'committedOffset'>,
+  { endOffset, lastMs }: NamedEnd,
+  signal: CancelSignal,
+): Promise<boolean> {
+  for await (const { baseOffset, data } of copy.batches(signal)) {
+    const { count, dateMs } = headerOf(data)
+    if (baseOffset + count < endOffset) continue
+    if (baseOffset >= endOffset || isGap(data)) return false
+    // An earlier append that never committed was merely overwritten, and its replica is still a witness.
+    const ownMs = Math.floor(dateMs)
+    return ownMs > lastMs || (ownMs < lastMs && copy.committedOffset >= endOffset)
+  }
+  return false
 }
 
 /** A stored commit index lags, but a sole voter commits whatever it stores. */

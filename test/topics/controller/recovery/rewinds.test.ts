@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { findRewound } from '../../../../src/topics/controller/recovery/rewinds.js'
+import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
+import { contradicts, findRewound } from '../../../../src/topics/controller/recovery/rewinds.js'
 import { encodeGap, encodeRecords } from '../../../../src/topics/partitions/records/record-batch.js'
 import { PartitionCopy } from '../../../../src/wire/index.js'
 
@@ -46,4 +47,23 @@ test.each([
   ['the backup has a gap in its place', { batches: [record(10), encodeGap(1, 20), record(30)] }],
 ])('there is no rewind if %s', async (_, given) => {
   expect(await isRewound(given)).toBe(false)
+})
+
+test.each([
+  ['a later append in its place', true, { disk: [10, 40] }],
+  ['an earlier one that has committed', true, { disk: [10, 15, 17], committedOffset: 2 }],
+  ['an earlier one that was overwritten', false, { disk: [10, 15] }],
+  ['the same batch', false, { disk: [10, 20.5, 30] }],
+  ['fewer records', false, { disk: [10] }],
+  ['only later offsets', false, { disk: [30], offset: 2 }],
+  ['a gap in its place', false, { batches: [record(10), encodeGap(1, 40)] }],
+])("a copy with %s contradicts the named backup's last batch: %s", async (_, expected, given) => {
+  const { disk = [], batches = disk.map(record), offset = 0, committedOffset = 1 } = given
+  const copy = {
+    committedOffset,
+    async *batches() {
+      for (const [at, data] of batches.entries()) yield { baseOffset: offset + at, data }
+    },
+  }
+  expect(await contradicts(copy, { endOffset: 2, lastMs: 20 }, new CancelSource())).toBe(expected)
 })
