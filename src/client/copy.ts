@@ -88,12 +88,14 @@ export async function compare<Value>(
   ).catch(rethrow)
   const entryOf = async (entry: StoredEntry | undefined): Promise<Entry<Value> | undefined> => {
     if (entry === undefined) return undefined
-    const [key, value] = [fromByteString(entry.key), fromByteString(entry.value)]
+    const key = fromByteString(entry.key)
+    const value = fromByteString(entry.value)
     return context.entryOrReport({ key, value, modRevision: entry.modRevision }, options)
   }
   const changes: CompareResult<Value>['changes'] = []
   for (const { name, first, second } of differences) {
-    const [before, after] = [await entryOf(first), await entryOf(second)]
+    const before = await entryOf(first)
+    const after = await entryOf(second)
     changes.push({ type: typeOf(first, second), key: `${fromByteString(name)}`, before, after })
   }
   return { changes, unchanged, skippedKeys: skipped.map((key) => keyOf(context, key)), revision }

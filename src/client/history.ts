@@ -163,7 +163,8 @@ function scopeOf(
 ): (revisions: readonly number[]) => Promise<KeyRange> {
   if (typeof singleKey !== 'boolean') throw new TypeError('singleKey must be a boolean')
   if (!singleKey) keys.rejectWide(prefix, use, all)
-  const [key, folder] = [keys.encode(prefix), folderOf(prefix)]
+  const key = keys.encode(prefix)
+  const folder = folderOf(prefix)
   const store = { range: (request: Partial<RangeRequest>) => calls.range(request, { signal }) }
   return async (revisions) =>
     singleKey || (folder !== prefix && (await isOneKey(store, key, revisions)))

@@ -110,7 +110,8 @@ function byFolder<Rule>(
   rules: Readonly<Record<string, Rule>>,
 ): { option: string; prefix: Buffer; rule: Rule }[] {
   return Object.entries(rules).map(([given, rule]) => {
-    const [option, folder] = [`${name}[${quote(given)}]`, folderOf(given)]
+    const option = `${name}[${quote(given)}]`
+    const folder = folderOf(given)
     const isRepeated = folder !== given && Object.hasOwn(rules, folder)
     const problem = isRepeated ? `it repeats ${quote(folder)}` : emptyLevelProblem(folder)
     if (problem !== undefined) throw configurationError(`${option}: ${problem}`)

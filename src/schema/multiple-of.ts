@@ -12,7 +12,8 @@ export const multipleOf: FuncKeywordDefinition = {
   error: { message: ({ schema }) => `must be multiple of ${schema}` },
   validate: (divisor: number, value: number) => {
     if (divisor === 0 || ![divisor, value].every(Number.isFinite)) return false
-    const [a, b] = [decimalOf(value), decimalOf(divisor)]
+    const a = decimalOf(value)
+    const b = decimalOf(divisor)
     const unit = Math.min(a.exponent, b.exponent)
     const inUnits = ({ digits, exponent }: Decimal) => digits * 10n ** BigInt(exponent - unit)
     return inUnits(a) % inUnits(b) === 0n

@@ -122,7 +122,8 @@ class WorkerChecker implements SchemaChecker {
   }
 
   #dispatch(): void {
-    const [main, spare] = [this.#main, this.#spare]
+    const main = this.#main
+    const spare = this.#spare
     const isReturning =
       spare.thread?.isStopped === false && this.#queue.next('spare')?.prefix === spare.lastPrefix
     for (const slot of isReturning ? [spare, main] : [main, spare]) {

@@ -52,7 +52,8 @@ async function makeCertificate(
   path: string,
   commonName: string,
 ): Promise<CredentialFiles> {
-  const [certificatePath, keyPath] = [`${path}.crt`, `${path}.key`]
+  const certificatePath = `${path}.crt`
+  const keyPath = `${path}.key`
   // Imported lazily because the certificate library is slow to load and rarely needed.
   const { provideOwnCertificate } = await import('../net/tls/own-certificate.js')
   try {

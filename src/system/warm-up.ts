@@ -109,7 +109,8 @@ class MemorySocket extends Duplex {
   #other: MemorySocket | undefined
 
   static pair(): [Socket, Socket] {
-    const [left, right] = [new MemorySocket(), new MemorySocket()]
+    const left = new MemorySocket()
+    const right = new MemorySocket()
     left.#other = right
     right.#other = left
     return [left as unknown as Socket, right as unknown as Socket]

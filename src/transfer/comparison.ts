@@ -40,7 +40,8 @@ export async function comparePrefixes(
   const { settings, current, skipped } = withoutClientKeys(contents)
   const names = [...new Set([...settings.keys(), ...current.keys()])].sort()
   const differences = names.flatMap((name) => {
-    const [first, second] = [settings.get(name), current.get(name)]
+    const first = settings.get(name)
+    const second = current.get(name)
     if (first && second && isSameValue(first.value, second.value)) return []
     return { name: name || source.slice(request.namespace?.length), first, second }
   })

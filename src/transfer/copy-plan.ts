@@ -82,7 +82,8 @@ interface Settings {
 
 /** Returns the source's entries as `settings`, and the destination's as `current`. */
 export function withoutClientKeys({ destination, sources, destinations }: PairContents): Settings {
-  const [settings, current] = [new Map(sources), new Map(destinations)]
+  const settings = new Map(sources)
+  const current = new Map(destinations)
   const skipped = new Set<ByteString>()
   const skip = (name: ByteString, key: ByteString): void => {
     settings.delete(name)

@@ -78,7 +78,8 @@ async function resolvePair(store: TransferStore, request: PairRequest): Promise<
     throw new CopyError('invalid', 'a prefix or key must not be empty')
   if (only.includes('') || except.includes(''))
     throw new CopyError('invalid', 'a name to include or exclude must not be empty')
-  let [source, destination] = [namespace + request.source, namespace + request.destination]
+  let source = namespace + request.source
+  let destination = namespace + request.destination
   const exists = (probe: Probe) => hasKeys(store, probe, revision)
   const isKey =
     request.singleKey ||
@@ -190,7 +191,8 @@ async function readSides(store: TransferStore, pair: Pair, at: number | undefine
 }
 
 function select(pair: Pair, { sources, destinations, revision }: Sides): PairContents {
-  const [only, except] = [pair.only.map(matcherOf), pair.except.map(matcherOf)]
+  const only = pair.only.map(matcherOf)
+  const except = pair.except.map(matcherOf)
   const isSelected = ([name]: readonly [ByteString, StoredEntry]) =>
     (only.length === 0 || only.some((matches) => matches(name))) &&
     !except.some((matches) => matches(name))
@@ -205,6 +207,7 @@ function select(pair: Pair, { sources, destinations, revision }: Sides): PairCon
 
 /** The key `db` can hold as a JSON object what the other side has in the folder `db/`. */
 function matcherOf(pattern: ByteString): (name: ByteString) => boolean {
-  const [key, folder] = [pattern.replace(/(?<=.)\/$/s, ''), folderOfBytes(pattern)]
+  const key = pattern.replace(/(?<=.)\/$/s, '')
+  const folder = folderOfBytes(pattern)
   return (name) => name === key || name.startsWith(folder)
 }

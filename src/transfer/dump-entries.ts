@@ -80,7 +80,8 @@ function readEtcdctl(root: Mapping): Dump {
   }
   function* entries(): Generator<FileEntry> {
     for (const item of items) {
-      const [key, value] = [scalar(item, 'key'), scalar(item, 'value')]
+      const key = scalar(item, 'key')
+      const value = scalar(item, 'value')
       if (key === undefined) throw new ImportError('"key" is missing', item)
       const isLeased = (scalar(item, 'lease')?.text ?? '0') !== '0'
       yield {
@@ -145,7 +146,8 @@ function mappings({ fields }: Mapping, name: string): Mapping[] {
 }
 
 function bytes(mapping: Mapping, name: string): ByteString {
-  const [text, base64] = [scalar(mapping, name), scalar(mapping, `${name}Base64`)]
+  const text = scalar(mapping, name)
+  const base64 = scalar(mapping, `${name}Base64`)
   if (text !== undefined && base64 === undefined) return encodeText(text.text, text)
   if (base64 !== undefined && text === undefined) return decodeBase64(base64)
   throw new ImportError(`expected either "${name}" or "${name}Base64"`, mapping)

@@ -97,7 +97,8 @@ function moveOf(
   target: ByteString | undefined,
   given: ByteString | undefined,
 ): { replaced: ByteString; prefix: ByteString | undefined; isLoneKey: boolean } {
-  const [folder, prefix] = [folderOfBytes(source), target && folderOfBytes(target)]
+  const folder = folderOfBytes(source)
+  const prefix = target && folderOfBytes(target)
   const isLoneKey = keys.length === 1 && keys[0] === source && !source.endsWith('/')
   const outside = isLoneKey ? source : keys.find((key) => !key.startsWith(folder))
   if (outside === undefined) return { replaced: folder, prefix, isLoneKey }

@@ -21,7 +21,8 @@ export async function readCurrent(
   const keys = prefix === undefined ? await keysToRead(store, file, limits) : []
   const pages = prefix === undefined ? readKeys(store, keys, limits) : store.readPrefix(prefix)
   const entries: StoredEntry[] = []
-  let [revision, pageCount] = [0, 0]
+  let revision = 0
+  let pageCount = 0
   for await (const page of pages) {
     for (const entry of page.entries) entries.push(entry)
     revision = page.revision

@@ -59,7 +59,9 @@ export async function applyPlan(
 ): Promise<ApplyOutcome> {
   const { atomicLimits, limits, signal } = options
   const batches = atomicLimits ? [plan.changes] : plan.batches
-  let [applied, inDoubt, revision] = [0, 0, 0]
+  let applied = 0
+  let inDoubt = 0
+  let revision = 0
   const write = async (batch: readonly Change[], guarded: PrefixRead | undefined) => {
     if (signal.aborted) throw signal.reason
     inDoubt = batch.length

@@ -35,7 +35,8 @@ export function parseJsonTree(text: string): Tree | undefined {
         namePosition = { line: row + 1, column: at + 1 }
       },
       onLiteralValue(value: unknown, offset, length, row, at) {
-        const [line, column] = [row + 1, at + 1]
+        const line = row + 1
+        const column = at + 1
         if (typeof value === 'string') return add({ kind: 'string', text: value, line, column })
         const kind = value === null ? 'null' : 'literal'
         add({ kind, text: text.slice(offset, offset + length), line, column })

@@ -20,7 +20,10 @@ export function parseProperties(text: string): Properties {
     lines.use(1, line++)
   }
   const values = new LastValues()
-  let [line, offset, documentLine, hasSeparators] = [1, 0, 0, true]
+  let line = 1
+  let offset = 0
+  let documentLine = 0
+  let hasSeparators = true
   for (const node of parseLines(text, true)) {
     for (; offset < node.range[0]; offset++) if (text[offset] === '\n') line++
     const source = text.slice(offset, node.range.at(-1))
@@ -29,7 +32,8 @@ export function parseProperties(text: string): Properties {
     const joined = logicalLine(source, (at) => positionAt(text, offset + at))
     const pair = parseLines(joined, true)[0] as Pair
     hasSeparators &&= /[=:]/.test(pair.separator(joined) ?? '')
-    const [key, value] = [encodeText(pair.key, line), encodeText(pair.value, line)]
+    const key = encodeText(pair.key, line)
+    const value = encodeText(pair.value, line)
     const entry = { key, value, line, splitName: key.includes('/') ? key : undefined }
     const first = values.add(entry)
     if (first !== undefined && first.line < documentLine) {

@@ -9,9 +9,11 @@ export function valueToStore(
   stored: ByteString | undefined,
 ): ByteString {
   if (comparedBy === undefined || stored === undefined || stored === value) return value
-  const [wantedText, storedText] = [decodeUtf8(value), decodeUtf8(stored)]
+  const wantedText = decodeUtf8(value)
+  const storedText = decodeUtf8(stored)
   if (wantedText === undefined || storedText === undefined) return value
-  const [wanted, current] = [decodeValue(wantedText), decodeValue(storedText)]
+  const wanted = decodeValue(wantedText)
+  const current = decodeValue(storedText)
   if (comparedBy === 'value') {
     const isString = typeof wanted.value === 'string' && typeof current.value === 'string'
     return isString && wanted.text === current.text ? stored : value

@@ -141,7 +141,9 @@ const problemHistory: Panel = {
 
 /** Numbers the panels and places them from left to right, in lines of equal height. */
 function arrange(panels: readonly Panel[]) {
-  let [x, y, lineHeight] = [0, 0, 0]
+  let x = 0
+  let y = 0
+  let lineHeight = 0
   return panels.map((panel, index) => {
     const { w, h } = panel.gridPos
     if (x + w > gridWidth) [x, y] = [0, y + lineHeight]

@@ -56,7 +56,8 @@ function scan(
   timeMs: number,
   trustsStepBack: boolean,
 ): { lastIndex: number; glitchIndex: number } {
-  let [lastIndex, glitchIndex] = [0, 0]
+  let lastIndex = 0
+  let glitchIndex = 0
   for (const entry of entries) {
     const command = commandOf(entry)
     if (command === undefined) continue

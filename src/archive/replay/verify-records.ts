@@ -18,7 +18,9 @@ export async function verifyRecords(
   const reader = new RecordReader(target, signal)
   const ends = new Map<string, number>()
   const problems: string[] = []
-  let [missing, expired, trimmed] = [0, 0, 0]
+  let missing = 0
+  let expired = 0
+  let trimmed = 0
   const runs = await reader.retainedRuns(timeline)
   const firstMs = runs[0]?.startMs ?? 0
   /** The last run that continues a chain whose start was deleted. */

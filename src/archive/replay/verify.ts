@@ -107,7 +107,8 @@ class Verifier {
   /** Retention can delete the start of a period meanwhile. Then only the rest counts. */
   async #verifyRetained(timeline: Timeline, period: Period, report: Report): Promise<void> {
     const { target, signal } = this.#options
-    const [done, hashes] = [this.#done, this.#hashes]
+    const done = this.#done
+    const hashes = this.#hashes
     const problems: string[] = []
     await this.#verifyPeriod(timeline, period, (problem) => problems.push(problem))
     if (problems.length === 0) return

@@ -51,7 +51,8 @@ export class MergeTask {
   /** Runs until the signal aborts. Call only once. */
   start(): void {
     const { clock, logger, signal } = this.#options
-    let [intervals, backoff] = [1, 1]
+    let intervals = 1
+    let backoff = 1
     startJob('merging archive segments', {
       clock,
       signal,

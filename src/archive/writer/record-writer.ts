@@ -203,7 +203,8 @@ export class RecordWriter {
 
   #needsConfirmation(): boolean {
     const { feed, keysMs } = this.#options
-    const [partitions, timeMs] = [feed()?.partitions() ?? [], keysMs()]
+    const partitions = feed()?.partitions() ?? []
+    const timeMs = keysMs()
     return partitions.some(({ groupId }) => this.#runs?.needsConfirmation(groupId, timeMs))
   }
 
@@ -265,7 +266,8 @@ export class RecordWriter {
     const { clock, dateMs, intervalMs, origin } = this.#options
     await this.#measureSpace()
     await this.#options.readClocks?.()
-    const [startMs, keysMs] = [clock.nowMs(), this.#options.keysMs()]
+    const startMs = clock.nowMs()
+    const keysMs = this.#options.keysMs()
     this.#roundMs = startMs
     const { lastKey } = runs
     const all = feed.partitions()
@@ -359,7 +361,8 @@ export class RecordWriter {
   /** The pause between two calls is the time for which originals outlast their merge. */
   async #merge(): Promise<void> {
     const { target, origin } = this.#options
-    const [fromMs, timeline] = [this.#unmergedMs, this.#runs && origin()?.timeline]
+    const fromMs = this.#unmergedMs
+    const timeline = this.#runs && origin()?.timeline
     if (fromMs === undefined || timeline === undefined) return
     this.#unmergedMs = undefined
     const repeatFrom = (ms: number) => {

@@ -85,7 +85,9 @@ function escapedPrefix(text: string, escapeText: (text: string) => string): stri
   if (utf8Length(escaped) <= maxQuotedBytes) return escaped
   // Bisects for the longest start that fits, so that no escape sequence is cut.
   const characters = [...start]
-  let [fits, exceeds, prefix] = [0, characters.length, '']
+  let fits = 0
+  let exceeds = characters.length
+  let prefix = ''
   while (exceeds - fits > 1) {
     const middle = (fits + exceeds) >>> 1
     const longer = prefix + escapeText(characters.slice(fits, middle).join(''))

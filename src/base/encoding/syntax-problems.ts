@@ -10,7 +10,8 @@ export interface Position {
 }
 
 export function positionAt(text: string, offset: number): Position {
-  let [line, start] = [1, 0]
+  let line = 1
+  let start = 0
   for (let at = text.indexOf('\n'); at >= 0 && at < offset; at = text.indexOf('\n', at + 1)) {
     line++
     start = at + 1

@@ -154,7 +154,8 @@ function dayOf(text: string, reject: Reject): WrittenDay | number {
   const yearLast = /^(\d\d?)([-/.])(\d\d?)\2(\d{4})$/.exec(text)
   if (yearLast !== null) {
     const numbers = [Number(yearLast[1]), Number(yearLast[3])]
-    const [low, high] = [Math.min(...numbers), Math.max(...numbers)]
+    const low = Math.min(...numbers)
+    const high = Math.max(...numbers)
     if (high <= 12 && low !== high) {
       reject('the day and the month could be swapped; put the year first, as in 2026-03-01')
     }

@@ -46,7 +46,8 @@ export function describeChange({ key, before, after }: Change): string {
   if (before === undefined) return `+ ${name} = ${describeValue(after ?? '')}`
   const lease = before.isLeased ? ' (leased)' : ''
   if (after === undefined) return `- ${name} = ${describeValue(before.value)}${lease}`
-  const [old, wanted] = [toText(before.value), toText(after)]
+  const old = toText(before.value)
+  const wanted = toText(after)
   let common = 0
   while (common < (old?.length ?? 0) && old?.[common] === wanted?.[common]) common++
   const from = common > 2 * contextLength ? common - contextLength : 0

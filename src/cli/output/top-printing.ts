@@ -42,7 +42,8 @@ function limitLines(top: Top, height = Number.POSITIVE_INFINITY): string[] {
 /** Fits the tables and any warnings into `height` lines. */
 export function screenOfTop(top: Top, height: number, problem: string | undefined): string[] {
   const notes = [...(problem === undefined ? [] : [problem]), ...missingWarnings(top)]
-  const [sizes, clients] = [sizeLines(top), activityLines(top)]
+  const sizes = sizeLines(top)
+  const clients = activityLines(top)
   const limits = limitLines(top, height / 4)
   const room = height - notes.length - limits.length - 1
   const sizeRoom = Math.max(Math.floor(room * 0.4), room - clients.length, 0)

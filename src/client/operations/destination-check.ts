@@ -65,7 +65,9 @@ export class DestinationCheck {
    * @throws DestinationLostError
    */
   async confirm(read: Read, anyKey: Buffer): Promise<void> {
-    const [latest, latestPut, earlier] = [this.#latest, this.#latestPut, this.#earlierPut]
+    const latest = this.#latest
+    const latestPut = this.#latestPut
+    const earlier = this.#earlierPut
     const [ofLatest, ofEarlier] = await Promise.all([
       latest ? find(latest, read) : read({ key: anyKey, countOnly: true }),
       earlier && earlier !== latest ? find(earlier, read) : undefined,

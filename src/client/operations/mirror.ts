@@ -439,7 +439,8 @@ export class Mirror {
     await this.#batch.flush()
     const operations: MirrorOperation[] = []
     for (const run of runsOf(changes)) {
-      const [first, last] = [run[0] as Event, run.at(-1) as Event]
+      const first = run[0] as Event
+      const last = run.at(-1) as Event
       const range = { key: first.kv.key, rangeEnd: keyAfter(last.kv.key) }
       const revision = first.kv.modRevision
       const count = async (store: RemoteStore, at: number) =>

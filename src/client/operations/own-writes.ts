@@ -39,7 +39,8 @@ export class OwnWrites {
   /** @param revision The mod revision of a key that the destination has in the mirrored range. */
   has(revision: number): boolean {
     if (revision <= this.#condensed) return !this.#foreign.has(revision)
-    let [low, high] = [0, this.#runs.length]
+    let low = 0
+    let high = this.#runs.length
     while (low < high) {
       const middle = (low + high) >> 1
       if ((this.#runs[middle]?.last ?? 0) < revision) low = middle + 1

@@ -49,7 +49,8 @@ export class RecentWrites {
     if (areSame.includes(false)) return false
     // Another history may have the same latest writes, and others in between.
     const forgotten = this.#lastForgotten?.modRevision ?? 0
-    let [count, checksum] = [0, 0]
+    let count = 0
+    let checksum = 0
     for await (const { kvs } of readPages((page) => readThen({ ...page, keysOnly: true }), range)) {
       for (const found of kvs) {
         if (found.modRevision > forgotten && !this.#latest.has(nameOf(found))) return false

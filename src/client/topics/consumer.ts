@@ -247,7 +247,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const { calls: store, connection } = this.#context
     const { clock, rpc } = connection
     const { partitions } = this.#options
-    const [topic, signal] = [this.#topic, this.#stop]
+    const topic = this.#topic
+    const signal = this.#stop
     const reads = SharedReads.of(rpc, clock)
     const describe = () => reads.request(signal, () => reads.calls.describe(topic, signal))
     const { topicId, partitionCount } = await this.#retried(connection, describe)
@@ -380,7 +381,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const { known } = await latestOffsets(reader, clock, [...offsets.keys()], this.#stop)
     const firstOffsets = await reader.firstOffsets(this.#stop)
     for (const [partition, { offset }] of offsets) {
-      const [first = 0, end] = [firstOffsets.get(partition), known.get(partition)?.offset]
+      const first = firstOffsets.get(partition) ?? 0
+      const end = known.get(partition)?.offset
       if (end === undefined || (offset >= first && offset <= end)) continue
       const message = `cannot start ${this.#nameOf(partition)} at offset ${offset}: use one from ${first} to ${end}`
       throw new MetastoreError('offset-out-of-range', message)

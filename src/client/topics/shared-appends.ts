@@ -62,7 +62,8 @@ export class SharedAppends {
     this.#isSendDue = true
     setImmediate(() => {
       this.#isSendDue = false
-      const [forAny, withLeader] = [this.#forAny, this.#withLeader]
+      const forAny = this.#forAny
+      const withLeader = this.#withLeader
       this.#send(withLeader.queue, withLeader)
       this.#send(withLeader.queue, forAny)
       this.#send(forAny.queue, forAny)

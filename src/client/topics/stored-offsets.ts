@@ -216,7 +216,8 @@ function markOf(partition: number, position: Position): string {
 
 function positionsIn({ offsets, checksums, epochs }: StoredValue): Map<number, Position> {
   const positions = Object.entries(offsets).map(([partition, offset]) => {
-    const [checked, id] = [checksums?.[partition], epochs?.[partition]]
+    const checked = checksums?.[partition]
+    const id = epochs?.[partition]
     const checksum = checked?.[0] === offset ? checked[1] : undefined
     const known = typeof id === 'string' ? [{ id, offset: 0 }] : []
     return [Number(partition), { offset, checksum, epochs: known }] as const

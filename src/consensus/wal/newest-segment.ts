@@ -55,7 +55,8 @@ export class NewestSegment {
     if (!this.isNew(sequence)) return
     this.#attempted = sequence
     const files = this.#fileSystem
-    const [from, to] = [this.#pathOf(this.#recorded), this.#pathOf(sequence)]
+    const from = this.#pathOf(this.#recorded)
+    const to = this.#pathOf(sequence)
     try {
       if (await files.exists(from)) await files.rename(from, to)
       else await (await files.open(to, 'create')).close()

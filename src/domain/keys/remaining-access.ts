@@ -44,7 +44,8 @@ function sharesAccess(one: KeyAccess, other: KeyAccess): boolean {
 }
 
 function sharesKeys(one: KeyAccess, other: KeyAccess): boolean {
-  const [[first], [second]] = [searchRangesOf([one]), searchRangesOf([other])]
+  const [first] = searchRangesOf([one])
+  const [second] = searchRangesOf([other])
   if (first === undefined || second === undefined) return false
   const isBefore = (key: ByteString, end: ByteString | undefined) => end === undefined || key < end
   return isBefore(first.start, second.end) && isBefore(second.start, first.end)

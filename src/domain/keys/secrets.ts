@@ -42,7 +42,8 @@ function secretsInString(key: string, spelling: string, depth: number, at = 0): 
   const text = spelling.startsWith('"') ? parseJson(spelling) : undefined
   if (typeof text !== 'string') return undefined
   // Converts ascending offsets in the text to offsets in its JSON spelling.
-  let [inText, inSpelling] = [0, 1]
+  let inText = 0
+  let inSpelling = 1
   const spelled = (offset: number): number => {
     for (; inText < offset; inText++) {
       if (spelling[inSpelling] !== '\\') inSpelling++
@@ -103,7 +104,8 @@ export function maskSecrets(key: string, value: string, previous?: string): stri
     if (!earlier.has(name)) earlier.set(name, [])
     earlier.get(name)?.push(previous?.slice(start, end) ?? '')
   }
-  let [masked, at] = ['', 0]
+  let masked = ''
+  let at = 0
   for (const { start, end, name, isJson } of spans) {
     const secret = value.slice(start, end)
     const isChanged = (earlier.get(name)?.pop() ?? secret) !== secret

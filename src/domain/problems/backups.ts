@@ -43,7 +43,8 @@ export function backupProblems(observations: readonly Observation[]): Problem[] 
 function recordProblems(observations: readonly Observation[]): Problem[] {
   const namesWith = (omits: boolean) =>
     observations.filter(({ details }) => details?.backups?.omitsRecords === omits).map(nameOf)
-  const [omitting, including] = [namesWith(true), namesWith(false)]
+  const omitting = namesWith(true)
+  const including = namesWith(false)
   if (omitting.length === 0 || including.length === 0) return []
   const detail = `topic records are backed up by ${including.join(', ')}, but not by ${omitting.join(', ')}`
   return [problem('backup-records-differ', detail)]

@@ -68,7 +68,8 @@ export class ArchiveMemory {
     const { configuration, cleanup } = this.#startup
     if (!configuration.backups?.continuous) return
     const { url } = this.#seen
-    const [seen, missing] = [await this.#read(seenName), await this.#read(missingName)]
+    const seen = await this.#read(seenName)
+    const missing = await this.#read(missingName)
     // The time still applies at another URL, which is when it matters most.
     this.#seen = seen?.url === url ? seen : { ...this.#seen, checkedMs: seen?.checkedMs ?? 0 }
     this.#storedCheckedMs = this.checkedMs

@@ -77,7 +77,8 @@ export function translateOldNames(others: GivenValues, flags: GivenValues): Tran
   /** Whether the value of the old name applies, given the value of its successor. */
   const applies = (name: string, old: RawValue, present: string, rival: RawValue | undefined) => {
     if (rival === undefined) return true
-    const [isFlag, isRivalFlag] = [flags.has(name), flags.get(present) === rival]
+    const isFlag = flags.has(name)
+    const isRivalFlag = flags.get(present) === rival
     if (isFlag && !isRivalFlag) return true
     if (isFlag && name.startsWith('experimental-')) {
       problems.push(`${old.origin}: cannot be combined with ${rival.origin}, which replaces it`)

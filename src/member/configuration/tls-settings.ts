@@ -108,8 +108,10 @@ function peerClientIdentity(
   checks: Checks,
   file: (name: SettingName) => CredentialFile | undefined,
 ): CredentialFiles {
-  const [certificate, key] = ['peer-client-cert-file', 'peer-client-key-file'] as const
-  const [clientCertificate, clientKey] = [file(certificate), file(key)]
+  const certificate = 'peer-client-cert-file'
+  const key = 'peer-client-key-file'
+  const clientCertificate = file(certificate)
+  const clientKey = file(key)
   if (clientCertificate && clientKey) return { clientCertificate, clientKey }
   if (clientCertificate) checks.compare(certificate, [], () => `requires --${key}`)
   if (clientKey) checks.compare(key, [], () => `requires --${certificate}`)

@@ -129,7 +129,8 @@ export class Inquiry {
     let timeouts = 0
     this.#timeouts.set(url, timeouts)
     for (; !signal.aborted; await pause(clock, this.#intervalMs, signal)) {
-      const [limits, startMs] = [this.limitsFor(url), clock.nowMs()]
+      const limits = this.limitsFor(url)
+      const startMs = clock.nowMs()
       this.#peers.set(url, await askPeer(this.#startup, url, describer, limits))
       // Timers can fire up to a millisecond early.
       if (clock.nowMs() - startMs >= limits.timeoutMs - 1) this.#timeouts.set(url, ++timeouts)

@@ -176,6 +176,8 @@ function effectOf(fields: Fields): Effect {
   const body = new Fields(fields.bytes(kind))
   // Action 0 lists the alarms.
   if (kind === request.alarm) return body.number(1) === 0 ? 'none' : 'gate'
-  const [lease, ignoreValue, ignoreLease] = [body.id(3), body.id(5), body.id(6)]
+  const lease = body.id(3)
+  const ignoreValue = body.id(5)
+  const ignoreLease = body.id(6)
   return lease || ignoreValue || ignoreLease ? 'other' : 'put'
 }

@@ -94,7 +94,8 @@ export async function readRaftSnapshot(
     if (snapshot === undefined) continue
     const metadata = new Fields(snapshot.bytes(2))
     const state = new Fields(metadata.bytes(1))
-    const [voters, learners] = [state.ids(1), state.ids(2)]
+    const voters = state.ids(1)
+    const learners = state.ids(2)
     const root: unknown = JSON.parse(snapshot.text(1) || '{}').Root
     const members = [...voters, ...learners].map((id) => {
       const read = (key: string) =>

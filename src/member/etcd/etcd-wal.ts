@@ -39,7 +39,8 @@ function identityIn(records: readonly WalRecord[]): Omit<MemberIdentity, 'engine
   if (records.map(({ type }) => type).join() !== expected.join()) return undefined
   const initialMembers = entries.map(({ data }) => addedMember(data))
   const ids = new Fields(records[1]?.data)
-  const [memberId, clusterId] = [ids.id(1), ids.id(2)]
+  const memberId = ids.id(1)
+  const clusterId = ids.id(2)
   const own = initialMembers.find(({ id }) => id === memberId)
   return own && { clusterId, memberId, name: own.name, initialMembers }
 }
@@ -85,7 +86,7 @@ async function readSegment(
   onRecord: (record: WalRecord) => void,
 ): Promise<{ position: number; mayBeTorn: boolean } | undefined> {
   const size = await file.size()
-  for (let [position, wanted] = [0, 0]; position < size;) {
+  for (let position = 0, wanted = 0; position < size;) {
     const bytes = await file.read(Math.max(wanted, readBytes), position)
     if (bytes.length < wanted) return { position, mayBeTorn: true }
     const end = decoder.decode(bytes, onRecord)
@@ -137,7 +138,9 @@ class RecordDecoder {
   #verified(bytes: Buffer): WalRecord | undefined {
     try {
       const record = new Fields(bytes)
-      const [type, stored, data] = [record.number(1), record.number(2), record.bytes(3)]
+      const type = record.number(1)
+      const stored = record.number(2)
+      const data = record.bytes(3)
       // A segment starts with the checksum of the earlier ones, which may have been purged.
       const checksum = crc32c(data, this.#checksum ?? stored)
       if (checksum !== stored) return undefined

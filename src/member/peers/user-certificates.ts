@@ -64,7 +64,8 @@ export class UserCertificates {
     const nowMs = environment.clock.nowMs()
     if (nowMs - this.#loadedAtMs < reloadIntervalMs) return this.#loaded?.sharedCa
     this.#loadedAtMs = nowMs
-    const [clients, peers] = [tls.clients?.credentials.current, tls.peers.credentials.current]
+    const clients = tls.clients?.credentials.current
+    const peers = tls.peers.credentials.current
     if (this.#loaded?.peers !== peers || this.#loaded.clients !== clients)
       this.#loaded = { clients, peers, sharedCa: new SharedCa(clients, peers) }
     return this.#loaded.sharedCa

@@ -24,7 +24,8 @@ export class SharedCa {
   readonly #verdicts = new WeakMap<X509Certificate, boolean>()
 
   constructor(clients: Files | undefined, peers: Files) {
-    const [clientCas, peerCas] = [listed(clients?.context.ca), listed(peers.context.ca)]
+    const clientCas = listed(clients?.context.ca)
+    const peerCas = listed(peers.context.ca)
     const served = listed(clients?.context.cert)
     const presented = listed(peers.clientContext.cert)
     this.own = presented[0]

@@ -90,7 +90,7 @@ export class BoltReader {
   async lastRow(bucket: string): Promise<BoltRow | undefined> {
     const root = this.#rootOf(bucket)
     if (typeof root !== 'number') return root?.elements.at(-1)
-    for (let [id, height] = [root, 0]; ; height++) {
+    for (let id = root, height = 0; ; height++) {
       const { isLeaf, elements } = await this.#page(id)
       const last = elements.at(-1)
       if (isLeaf || last === undefined) return last

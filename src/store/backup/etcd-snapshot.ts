@@ -103,7 +103,8 @@ export async function encodeSnapshot(
 }
 
 function bucket(name: string, rows: BoltRow[]): BoltBucket {
-  let [bytes, keyBytes] = [0, 0]
+  let bytes = 0
+  let keyBytes = 0
   for (const { key, value } of rows) {
     bytes += key.length + value.length
     keyBytes = Math.max(keyBytes, key.length)
@@ -355,7 +356,8 @@ export class EtcdSnapshot implements StateContents {
    * @throws MetastoreError `data-corrupt`
    */
   async check(onChanges?: (changes: number) => void): Promise<SnapshotSummary> {
-    let [changes, leases] = [0, 0]
+    let changes = 0
+    let leases = 0
     for await (const some of this.changes()) {
       changes += some.length
       onChanges?.(changes)

@@ -108,7 +108,8 @@ export async function* readRevisionInfos(
 ): AsyncGenerator<RevisionInfo[], void> {
   if (!bolt.bucketNames.includes(bucketName)) return
   let header: Header | undefined
-  let [count, previous] = [0, 1]
+  let count = 0
+  let previous = 1
   for await (const rows of bolt.rows(bucketName)) {
     for (const row of rows) {
       if (header === undefined) {

@@ -1,7 +1,11 @@
 import { KeyValue } from '../../wire/index.js'
 
-const [keyTag, createRevisionTag, modRevisionTag, versionTag] = [10, 16, 24, 32]
-const [valueTag, leaseTag] = [42, 48]
+const keyTag = 10
+const createRevisionTag = 16
+const modRevisionTag = 24
+const versionTag = 32
+const valueTag = 42
+const leaseTag = 48
 /** A varint of this length is a positive safe integer. */
 const maxNumberBytes = 7
 /** Only a negative lease ID is longer. */

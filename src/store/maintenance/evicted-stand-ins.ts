@@ -38,7 +38,8 @@ export class EvictedStandIns {
 
   /** The number of runs that end before `index`. */
   #countBefore(index: number): number {
-    let [low, high] = [0, this.#runs.length]
+    let low = 0
+    let high = this.#runs.length
     while (low < high) {
       const middle = (low + high) >>> 1
       if ((this.#runs[middle] as Run).lastIndex < index) low = middle + 1

@@ -97,12 +97,14 @@ function forChange(
 /** Whether two copies can be of the same entry, given that either may be a stand-in. */
 export function mayBeSameEntry(left: Uint8Array, right: Uint8Array): boolean {
   if (Buffer.compare(left, right) === 0) return true
-  const [a, b] = [decoded(left), decoded(right)]
+  const a = decoded(left)
+  const b = decoded(right)
   if (a === undefined || b === undefined) return false
   if (a.header?.changedNothing || b.header?.changedNothing) {
     return a.stamp === undefined || b.stamp === undefined || a.stamp.timeMs === b.stamp.timeMs
   }
-  const [ofLeft, ofRight] = [a.header?.originalChecksum, b.header?.originalChecksum]
+  const ofLeft = a.header?.originalChecksum
+  const ofRight = b.header?.originalChecksum
   if (ofLeft === undefined && ofRight === undefined) return false
   return (ofLeft ?? crc32(left)) === (ofRight ?? crc32(right))
 }

@@ -146,7 +146,9 @@ class IndexFiles {
     const file = await this.#fileSystem.open(this.#path(revision), 'create')
     try {
       const length = Buffer.alloc(lengthBytes)
-      let [bytes, synced, checksum] = [0, 0, 0]
+      let bytes = 0
+      let synced = 0
+      let checksum = 0
       for (const piece of pieces) {
         length.writeUInt32LE(piece.length)
         await file.write(length, bytes)

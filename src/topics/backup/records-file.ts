@@ -64,7 +64,8 @@ export class RecordsFileWriter {
 
   /** Returns a function that discards everything written since this call. */
   mark(): () => Promise<void> {
-    const [hash, position] = [this.#hash.copy(), this.#position]
+    const hash = this.#hash.copy()
+    const position = this.#position
     return async () => {
       if (this.#position === position) return
       this.#hash = hash.copy()
@@ -185,7 +186,8 @@ export class RecordsFileReader {
   async #readFrame(): Promise<Frame> {
     const position = this.#position
     const header = await this.#read(frameHeaderBytes)
-    const [length, kind] = [header.readUInt32LE(0), header.readUInt8(8)]
+    const length = header.readUInt32LE(0)
+    const kind = header.readUInt8(8)
     if (length > maxFrameBytes) throw this.#damaged('invalid frame length', position)
     const payload = await this.#read(length)
     if (crc32(payload, crc32(header.subarray(8))) !== header.readUInt32LE(4)) {

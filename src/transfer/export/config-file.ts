@@ -59,7 +59,8 @@ export async function writeConfigFile(
   for (const entry of entries) {
     if (isFolderMarker(entry.key, entry.value)) continue
     const name = entry.key.slice(prefix.length)
-    const [key, value] = [decodeUtf8(name), decodeUtf8(entry.value)]
+    const key = decodeUtf8(name)
+    const value = decodeUtf8(entry.value)
     if (key === undefined || value === undefined || key.includes('\0') || value.includes('\0')) {
       input.reject('binary data (invalid UTF-8 or a NUL byte) needs the json format', key ?? name)
     } else values.set(key, value)

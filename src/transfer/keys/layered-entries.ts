@@ -112,7 +112,8 @@ function jsonFields(value: ByteString): Entry[] | undefined {
   if (!isObject(value)) return undefined
   const fields: Entry[] = []
   let name: ByteString | undefined
-  let [depth, start] = [0, 0]
+  let depth = 0
+  let start = 0
   for (const { 0: token, index } of value.matchAll(stringOrPunctuation)) {
     if (depth === 1) {
       if (token.startsWith('"')) name ??= fromText(JSON.parse(textOf(token)))

@@ -182,7 +182,8 @@ export class Evaluator {
     } else text = this.#string(walk, text, depth, onFailure).text
     if (failure !== undefined) return failure
     const { inserted, deepest } = walk
-    const [bytes, height] = [fromText(text).length, deepest - depth]
+    const bytes = fromText(text).length
+    const height = deepest - depth
     if (text !== '' && this.#isSecret(source, text))
       return { bytes, height, inserted, text: secretMask }
     // The space around a JSON value is not in `bytes`, so copies of it would escape the size limit.

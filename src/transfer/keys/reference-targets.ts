@@ -82,7 +82,8 @@ function sourcesOf(layers: readonly Layer[], options: TargetOptions): Map<string
     const keys = new Set(entries.map(([key]) => key))
     const unmerged = new Map(layers[layer]?.entries)
     for (const [bytes, value] of entries) {
-      const [key, stored] = [textOf(bytes), decodeUtf8(value)]
+      const key = textOf(bytes)
+      const stored = decodeUtf8(value)
       const written = stored ?? ''
       const keyId = settingId(key, names)
       // Any prefix may have contributed to a merged value.

@@ -80,7 +80,8 @@ export function variableNames(
   const problems: NameProblem[] = []
   const all = new Set(keys)
   for (const key of keys) {
-    const [name, id] = [naming.rename(key), settingId(key, style)]
+    const name = naming.rename(key)
+    const id = settingId(key, style)
     const owner = owners.get(id)
     const reason = nameProblem(key, naming)
     if (reason !== undefined) problems.push({ keys: [key], reason, isOddName: key[0] !== '/' })
@@ -113,7 +114,8 @@ export function variablesOf(
   )
   const variables: Variable[] = []
   for (const { key, setting, fullKey } of settings) {
-    const [name, reason] = [names.get(fullKey), depthProblem(setting)]
+    const name = names.get(fullKey)
+    const reason = depthProblem(setting)
     if (reason !== undefined) problems.push({ keys: [key], reason })
     else if (name !== undefined) variables.push({ key, name, text: setting[1] })
   }

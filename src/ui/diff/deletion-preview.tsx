@@ -42,7 +42,8 @@ async function readFirst(server: Server, folder: Bytes, revision: number): Promi
   for (let bytes = 0; diffs.length < maxListedKeys && bytes < maxListedBytes;) {
     const { kvs = [], more } = await server.call<RangeResponse>('kv/range', request)
     for (const kv of kvs) {
-      const [key, before] = [fromBase64(kv.key), fromBase64(kv.value)]
+      const key = fromBase64(kv.key)
+      const before = fromBase64(kv.value)
       diffs.push({ key, before, after: undefined })
       bytes += before.length
       request.key = toBase64(`${key}\0`)

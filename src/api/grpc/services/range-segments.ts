@@ -42,7 +42,8 @@ interface Run {
 
 function runsOf(part: Buffer): Run[] {
   const runs: Run[] = []
-  let [start, last] = [0, 0]
+  let start = 0
+  let last = 0
   const finish = (end: number): void => {
     if (end > start) runs.push({ bytes: part.subarray(start, end), lastAt: last - start })
     start = end
@@ -75,7 +76,8 @@ class KeySegment implements Segment {
 
   async reload(claimant: Claimant): Promise<Buffer> {
     const [low = '', high = ''] = this.#bounds
-    const [key, rangeEnd] = [Buffer.from(low, 'latin1'), Buffer.from(`${high}\0`, 'latin1')]
+    const key = Buffer.from(low, 'latin1')
+    const rangeEnd = Buffer.from(`${high}\0`, 'latin1')
     const bytes = await this.#source.read({ ...this.#request, key, rangeEnd, limit: 0 }, claimant)
     invariant(bytes.length === this.sizeBytes, 'a revision reads the same every time')
     return bytes

@@ -21,6 +21,7 @@ export function debugVariables({
   applied,
 }: RaftStatus): object {
   const raftState = stateNames[state] ?? 'StateFollower'
-  const [id, lead] = [nodeId.toString(16), leaderId.toString(16)]
+  const id = nodeId.toString(16)
+  const lead = leaderId.toString(16)
   return { 'raft.status': { id, term, commit, lead, raftState, applied } }
 }

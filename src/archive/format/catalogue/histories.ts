@@ -114,7 +114,8 @@ async function compare(
     stretches.find(({ afterIndex, last }) => afterIndex < index && index <= last.index)
   const lastShared = (own: Contents, other: Contents) =>
     own.positions.findLast(({ index }) => stretchAt(other, index) !== undefined)
-  const [ofA, ofB] = [lastShared(a, b), lastShared(b, a)]
+  const ofA = lastShared(a, b)
+  const ofB = lastShared(b, a)
   const probe = (ofA?.index ?? -1) > (ofB?.index ?? -1) ? ofA : ofB
   if (probe === undefined) return 'same'
   const segments: ArchiveSegment[] = []
@@ -135,7 +136,8 @@ async function readStarts(
   other: Contents,
 ): Promise<Position[]> {
   const indexesOf = ({ positions }: Contents) => new Set(positions.map(({ index }) => index))
-  const [known, continued] = [indexesOf(own), indexesOf(other)]
+  const known = indexesOf(own)
+  const continued = indexesOf(other)
   const starts: Position[] = []
   for (const { run, afterIndex } of own.stretches) {
     if (known.has(afterIndex) || !continued.has(afterIndex)) continue

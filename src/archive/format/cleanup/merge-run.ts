@@ -99,7 +99,8 @@ export class RunMerge {
   /** Reads as many of the files as fit together. */
   async #gather(ids: readonly SegmentId[]): Promise<{ parts: ArchiveSegment[]; files: number }> {
     const parts: ArchiveSegment[] = []
-    let [files, bytes] = [0, 0]
+    let files = 0
+    let bytes = 0
     for (const id of ids) {
       const end = parts.at(-1)?.last
       const read = await this.#read(id, (key) => this.#getIfSmall(key))

@@ -86,7 +86,8 @@ export async function encodeMerged(
   parts: readonly ArchiveSegment[],
   compress: Compress,
 ): Promise<ArchiveFile> {
-  const [first, final] = [parts[0], parts.at(-1)]
+  const first = parts[0]
+  const final = parts.at(-1)
   invariant(first !== undefined && final !== undefined, 'there is nothing to merge')
   const rows = parts.map(({ run: _run, entries: _entries, after, last, ...notes }) => [
     last.index - after.index,

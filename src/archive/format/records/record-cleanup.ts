@@ -50,7 +50,8 @@ export async function mergeRecordRun(
     id !== undefined && id.firstMs === id.lastMs && id.sizeBytes <= maxSourceBytes
   let hasMerged = false
   let parts: RecordChunk[][] = []
-  let [bytes, chunks] = [0, 0]
+  let bytes = 0
+  let chunks = 0
   const left = uncovered(segments)
   for (const [at, id] of left.entries()) {
     const hasNext = isSource(left[at + 1])

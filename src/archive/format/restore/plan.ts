@@ -192,7 +192,8 @@ function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefin
 
 function listTimelines(timelines: readonly Timeline[]): string {
   const lines = timelines.map(({ id, clusterId, periods }) => {
-    const [first, last] = [periods[0]?.first, periods.at(-1)?.last]
+    const first = periods[0]?.first
+    const last = periods.at(-1)?.last
     const span =
       first && last ? `${describePosition(first)} to ${describePosition(last)}` : 'no snapshot'
     return `\n  ${id}  cluster ${clusterId}, ${span}`

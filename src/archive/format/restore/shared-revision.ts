@@ -45,7 +45,9 @@ async function bisect(
   revisionAt: RevisionAt,
 ): Promise<{ revision: number; parted: Position | undefined }> {
   const timed = positions.filter(({ timeMs }) => timeMs > 1).sort((a, b) => a.index - b.index)
-  let [revision, low, high] = [1, 0, timed.length]
+  let revision = 1
+  let low = 0
+  let high = timed.length
   while (low < high) {
     const middle = Math.floor((low + high) / 2)
     const position = timed[middle] as Position

@@ -63,7 +63,8 @@ export function prefixOf({ key, rangeEnd }: Permission): Buffer | undefined {
 export function describePermission(permission: Permission): string {
   const { permType, key, rangeEnd } = permission
   const prefix = prefixOf(permission)
-  const [access, start] = [accessNames[permType], quote(`${key}`)]
+  const access = accessNames[permType]
+  const start = quote(`${key}`)
   if (prefix !== undefined) return `${access} ${prefix.length > 0 ? start : 'all keys'}`
   if (rangeEnd.length === 0) return `${access} key ${start}`
   return `${access} from ${start}${`${rangeEnd}` === '\0' ? '' : ` to ${quote(`${rangeEnd}`)}`}`
@@ -71,7 +72,8 @@ export function describePermission(permission: Permission): string {
 
 export function permissionJson(permission: Permission): object {
   const { permType, key, rangeEnd } = permission
-  const [access, prefix] = [accessNames[permType], prefixOf(permission)]
+  const access = accessNames[permType]
+  const prefix = prefixOf(permission)
   if (prefix !== undefined) return { access, ...dataField('prefix', prefix) }
   return {
     access,

@@ -35,7 +35,8 @@ export function topicNotes(
 ): string[] {
   const all = [...wanted, ...held]
   return wanted.flatMap(({ key }) => {
-    const [topic, advice] = [topicOf(`${key}`), topicAdvice(`${key}`)]
+    const topic = topicOf(`${key}`)
+    const advice = topicAdvice(`${key}`)
     if (advice !== undefined) return `warning: ${quote(`${key}`)} covers no topic; ${advice}`
     if (topic === undefined) return []
     const prefixes = all.filter((each) => each.key.equals(key) && each.rangeEnd.length > 0)

@@ -57,7 +57,8 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   const { flags } = command
   const [name = ''] = command.operands
   checkAddition(command, process)
-  const [role, prefixes] = [ownRole(name), permissionsOf(flags)]
+  const role = ownRole(name)
+  const prefixes = permissionsOf(flags)
   const wanted = flags.force ? prefixes : prefixes.map(narrowToTopic)
   return withStore(command, process, async (store) => {
     const created = (await readRoles(store, name)) === undefined
@@ -294,7 +295,8 @@ export function changePassword(
   rejectLoginPassword(command, process)
   return withStore(command, process, async (store, flags) => {
     await requireUser(store, name)
-    const [fields, subject] = [{ name }, `the password of user ${quote(name)}`]
+    const fields = { name }
+    const subject = `the password of user ${quote(name)}`
     if (command.flags['dry-run']) {
       return printPreview({ action: `change ${subject}`, fields }, command, process)
     }

@@ -82,7 +82,8 @@ export async function runMirror(
 
 /** The first signal stops the mirror, and a second one skips its final copy. */
 function signalsOf(process: CommandProcess): { signal: CancelSignal; forceSignal: CancelSignal } {
-  const [signal, forceSignal] = [new CancelSource(), new CancelSource()]
+  const signal = new CancelSource()
+  const forceSignal = new CancelSource()
   let firstMs: number | undefined
   for (const [name] of stopSignals()) {
     process.on(name, () => {

@@ -56,7 +56,8 @@ export async function saveSnapshot(
   const [path = ''] = command.operands
   const flags = new ClientFlags(command.flags, process.env)
   const progress = new ProgressLine(process.stderr)
-  const [endpoints, options] = [flags.endpoints(), flags.connectOptions()]
+  const endpoints = flags.endpoints()
+  const options = flags.connectOptions()
   const keyFile = keyFileOf(command.flags, process)
   requireFolder(path)
   const keys = await keysForFolder(path, keyFile)

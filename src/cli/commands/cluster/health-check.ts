@@ -46,7 +46,8 @@ export async function runHealthCheck(
   try {
     const member = chooseMember(findMemberProcesses(argv[1] ?? ''), flags.pid)
     const given = new ClientFlags(flags, env)
-    const [cert, key] = [given.get('cert'), given.get('key')]
+    const cert = given.get('cert')
+    const key = given.get('key')
     const identity = cert && key ? { cert: resolve(cert), key: resolve(key) } : undefined
     // The member's paths are relative to its working directory.
     process.chdir(member.workingDirectory)

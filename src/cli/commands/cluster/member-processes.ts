@@ -39,7 +39,8 @@ export function findMemberProcesses(script: string, proc = '/proc'): MemberProce
 }
 
 function isOwnRoot(path: string): boolean {
-  const [own, other] = [statSync('/'), statSync(path)]
+  const own = statSync('/')
+  const other = statSync(path)
   return own.dev === other.dev && own.ino === other.ino
 }
 

@@ -43,7 +43,9 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
   const output = new KeyOutput(process.stdout)
   const secrets = new SecretScreen(command.flags, process)
   return withStore(command, process, async (store) => {
-    let [printed, lastRevision, currentRevision] = [0, 0, 0]
+    let printed = 0
+    let lastRevision = 0
+    let currentRevision = 0
     for await (const { header, events, infos } of pagesOf(store, request, limit)) {
       currentRevision ||= header?.revision ?? 0
       const infoOf = new Map(infos.map((info) => [info.revision, info]))

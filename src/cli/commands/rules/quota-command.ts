@@ -31,11 +31,9 @@ export function setQuota(command: Subcommand<'quota set'>, process: CommandProce
   const [name = ''] = command.operands
   rejectUnsetLevel(command, name)
   if (!name.endsWith('/') && !command.flags.force) throw openPrefixError(command.name, name)
-  const [prefix, limits, reason] = [
-    Buffer.from(name),
-    quotaChangeOf(command.flags),
-    reasonOf(command),
-  ]
+  const prefix = Buffer.from(name)
+  const limits = quotaChangeOf(command.flags)
+  const reason = reasonOf(command)
   const warn = (text: string) => printProblem(process.stderr, `warning: ${text}`)
   const describe = (quota: PrefixQuota) => `the quota of ${quote(name)} to ${describeLimits(quota)}`
   const run = async (store: RemoteStore) => {
@@ -85,8 +83,10 @@ export function removeQuota(
   process: CommandProcess,
 ): Promise<void> {
   const [name = ''] = command.operands
-  const [prefix, reason] = [Buffer.from(name), reasonOf(command)]
-  const [subject, fields] = [`the quota of ${quote(name)}`, { prefix: name }]
+  const prefix = Buffer.from(name)
+  const reason = reasonOf(command)
+  const subject = `the quota of ${quote(name)}`
+  const fields = { prefix: name }
   const remove = async (store: RemoteStore) => {
     if (!command.flags['dry-run']) {
       await changeRule(store, { prefix, removeQuota: true }, { reason })

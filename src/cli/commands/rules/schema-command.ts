@@ -25,7 +25,8 @@ export async function setSchema(
     throw configurationError(`schema set: the prefix ${quote(name)} must end with "/"`)
   }
   rejectUnsetLevel(command, name)
-  const [prefix, reason] = [Buffer.from(name), reasonOf(command)]
+  const prefix = Buffer.from(name)
+  const reason = reasonOf(command)
   // The other commands do not need the validator.
   const { bundleSchemaFile } = await import('../../../schema/index.js')
   const warn = (text: string) => printProblem(process.stderr, `warning: ${text}`)
@@ -119,8 +120,10 @@ export function removeSchema(
   process: CommandProcess,
 ): Promise<void> {
   const name = folderOf(command.operands[0] ?? '')
-  const [prefix, reason] = [Buffer.from(name), reasonOf(command)]
-  const [subject, fields] = [`the schema of ${quote(name)}`, { prefix: name }]
+  const prefix = Buffer.from(name)
+  const reason = reasonOf(command)
+  const subject = `the schema of ${quote(name)}`
+  const fields = { prefix: name }
   return withStore(command, process, async (store) => {
     if (command.flags['dry-run']) {
       await getSchema(store, prefix)

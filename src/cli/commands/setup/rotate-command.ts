@@ -73,7 +73,8 @@ export async function rotateCertificates(
 ): Promise<void> {
   const [name = ''] = command.operands
   const index = steps.findIndex((each) => each.name === name)
-  const [step, following] = [steps[index], steps[index + 1]]
+  const step = steps[index]
+  const following = steps[index + 1]
   if (step === undefined) {
     throw configurationError(`cert rotate: unknown step ${quote(name)}: use start, keys or finish`)
   }
@@ -108,7 +109,8 @@ async function openRotation(
   { stderr }: CommandProcess,
 ): Promise<Rotation> {
   const warn = (warning: string) => printProblem(stderr, `warning: ${warning}`)
-  const [directory, nowMs] = [flags.dir || '.', Date.now()]
+  const directory = flags.dir || '.'
+  const nowMs = Date.now()
   const validity = validityFor(parseDays(flags.days), nowMs)
   const admin = join(directory, adminFolder)
   const started = readNextCas(directory)

@@ -88,7 +88,8 @@ async function findCluster(
     return [list, ...lists.filter((other) => other !== list && isPeer(other))]
   }
   const found = new Promise<string[] | undefined>((resolve, reject) => {
-    let [started, failed] = [0, 0]
+    let started = 0
+    let failed = 0
     const start = async (index: number): Promise<void> => {
       const list = lists[index]
       if (isDone || index < started || list === undefined) return

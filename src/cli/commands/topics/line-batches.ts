@@ -16,7 +16,8 @@ export async function* lineBatches(input: Readable): AsyncGenerator<Buffer[]> {
   // Reads ahead while a batch is appended. An error reaches the loop.
   const chunks = pipeline(input, new PassThrough({ highWaterMark: maxBatchBytes }), () => {})
   let unfinished: Buffer[] = []
-  let [unfinishedBytes, lineNumber] = [0, 1]
+  let unfinishedBytes = 0
+  let lineNumber = 1
   for await (const chunk of chunks as AsyncIterable<Buffer>) {
     const lines: Buffer[] = []
     for (let start = 0; start < chunk.length;) {

@@ -40,7 +40,8 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
     await preview.useSchemasOf(remote)
     await preview.add(plan.changes)
     for (const key of plan.skipped) await preview.skip(key)
-    const [source, destination] = [describeKey(plan.source), describeKey(plan.destination)]
+    const source = describeKey(plan.source)
+    const destination = describeKey(plan.destination)
     const subject = { source, destination, unchanged: plan.unchanged }
     const warnings = plan.warnings.map((warning) => `warning: ${warning}`)
     if (!(await preview.summarize({ subject, ifEmpty, warnings }))) return

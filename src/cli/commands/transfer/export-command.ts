@@ -114,7 +114,9 @@ async function write(
   const held: StoredEntry[] = []
   // Output that scrolls past on the terminal is its own progress.
   const progress = stdout.isTTY ? undefined : new ProgressLine(stderr)
-  let [keys, bytes, skipped] = [0, 0, 0]
+  let keys = 0
+  let bytes = 0
+  let skipped = 0
   try {
     for await (const { entries, revision } of pages) {
       const wanted = entries.filter(({ key }) => isExported(key, prefix))

@@ -96,7 +96,8 @@ export class ExportContent {
       ),
     )
     this.#checkPrefixes(layers)
-    const [prefix, entries] = [prefixes[0] ?? '', layers[0] ?? []]
+    const prefix = prefixes[0] ?? ''
+    const entries = layers[0] ?? []
     if (format === 'raw') return { content: fromByteString(entries[0]?.value ?? ''), revision }
     if (isConfigFormat(format)) {
       const isLayered = prefixes.length > 1

@@ -119,7 +119,7 @@ class ImportRun {
   }
 
   async readFile(): Promise<ImportFile> {
-    const [format, prefix] = [this.#flags.format, this.#flags.prefix]
+    const { format, prefix } = this.#flags
     if (format !== undefined && !isImportFormat(format)) {
       throw configurationError(`--format must be one of ${formats}, not ${quote(format)}`)
     }

@@ -8,7 +8,8 @@ type PairCommand = Subcommand<'diff' | 'cp' | 'mv'>
 
 export function pairRequestOf({ operands, flags }: PairCommand): PairRequest {
   const [source = '', destination = ''] = operands.map(fromText)
-  const [only, except] = [flags.only.map(fromText), flags.except.map(fromText)]
+  const only = flags.only.map(fromText)
+  const except = flags.except.map(fromText)
   return { source, destination, only, except, singleKey: flags.exact }
 }
 

@@ -47,7 +47,9 @@ function* tokensOf(text: string, open: readonly unknown[]): Generator<readonly [
 export function* bracketSecrets(key: string, text: string): Generator<Span> {
   if (!/[[{]/.test(text)) return
   const open: Collection[] = []
-  let [previous, name, end] = ['', key.slice(-maxNameLength), 0]
+  let previous = ''
+  let name = key.slice(-maxNameLength)
+  let end = 0
   /** Set between a field's separator and its value. */
   let field: OpenValue | undefined
   let secret: (OpenValue & { readonly start: number }) | undefined
@@ -138,7 +140,8 @@ function lineFrom(text: string, start: number): string {
 /** Finds `name = value` and `name: value` lines, under their section or parent. */
 export function* settingSecrets(text: string): Generator<Span> {
   const parents: { readonly indent: number; readonly name: string }[] = []
-  let [end, section] = [0, '']
+  let end = 0
+  let section = ''
   for (const { 0: head, 1: margin = '', 2: field, 3: title = '', index } of matchesOf(
     text,
     settings,
@@ -148,7 +151,8 @@ export function* settingSecrets(text: string): Generator<Span> {
       section = title
       continue
     }
-    const [start, indent] = [index + head.length, margin.length]
+    const start = index + head.length
+    const indent = margin.length
     while ((parents.at(-1)?.indent ?? -1) >= indent) parents.pop()
     // In a list, `key` names the entry.
     const parent = margin.includes('-') ? '' : (parents.at(-1)?.name ?? section)
@@ -194,7 +198,8 @@ export function* labelledSecrets(text: string): Generator<Span> {
   for (const { 0: head, 1: margin = '', 2: field, index } of matchesOf(text, settings)) {
     if (index < end) continue
     if (field === undefined) open.length = 0
-    const [start, entry] = [index + head.length, entryOf(open, margin)]
+    const start = index + head.length
+    const entry = entryOf(open, margin)
     if (entry.value) entry.value.end ??= endBefore(text, index)
     if (field === 'value') entry.value = { start }
     else if (field === 'name' || field === 'key') entry.label = lineFrom(text, start)
@@ -226,7 +231,8 @@ const valueAttribute = /\svalue=(?:"([^"]+)|'([^']+))/di
 export function* xmlSecrets(text: string): Generator<Span> {
   /** An element without an end tag is a placeholder, as in `login <password>`. */
   const open = new Map<string, Omit<Span, 'end'>>()
-  let [label, textStart] = ['', 0]
+  let label = ''
+  let textStart = 0
   for (const { 0: tag, 1: slash, 2: element = '', 3: attributes = '', index } of matchesOf(
     text,
     tags,

@@ -121,7 +121,8 @@ function* parameterSecrets(text: string, isJson: boolean): Generator<Span> {
 function* defaultSecrets(text: string): Generator<Span> {
   let end = 0
   for (const { 0: head, 1: dashed, 2: plain, index } of matchesOf(text, referenceDefaults)) {
-    const [name, start] = [dashed ?? plain ?? '', index + head.length]
+    const name = dashed ?? plain ?? ''
+    const start = index + head.length
     if (index < end || !namesSecret(name, text, start)) continue
     let depth = 0
     for (end = start; end < text.length && (text[end] !== '}' || depth > 0); end++) {

@@ -54,7 +54,8 @@ export class KeyCheck {
     const { clock } = this.#data.environment
     if (clock.nowMs() < this.#dueMs) return
     try {
-      const [target, owner] = [this.#target, this.#data.peers.directory]
+      const target = this.#target
+      const owner = this.#data.peers.directory
       if (target.encryption === undefined) await target.list('', { signal })
       else await checkKeys({ target, owner, dateMs: clock.dateMs, signal })
       if (clock.nowMs() >= (this.#fault?.atMs ?? 0) + keyRetryMs) this.#fault = undefined

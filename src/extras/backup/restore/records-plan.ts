@@ -83,7 +83,8 @@ export interface RecordsPlan extends SavedCopies {
  */
 export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
   const reader = new RecordReader(query.target, query.signal)
-  const [failures, damagedSegments]: [MetastoreError[], MetastoreError[]] = [[], []]
+  const failures: MetastoreError[] = []
+  const damagedSegments: MetastoreError[] = []
   const open = new Map(query.wanted)
   const chosen = new Map<bigint, Copy & { readonly history: SavedHistory; currentMs: number }>()
   const sources: RecordSource[] = []

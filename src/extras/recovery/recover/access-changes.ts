@@ -24,8 +24,10 @@ export interface AccessChanges {
 const maxNames = 20
 
 export function compareAccess(newest: AuthContents, restored: AuthContents): AccessChanges {
-  const [users, oldUsers] = [byName(newest.users), byName(restored.users)]
-  const [roles, oldRoles] = [byName(newest.roles), byName(restored.roles)]
+  const users = byName(newest.users)
+  const oldUsers = byName(restored.users)
+  const roles = byName(newest.roles)
+  const oldRoles = byName(restored.roles)
   const encoded = (role: Role | undefined) => role && Role.encode(role).toString('latin1')
   const changedRoles = new Set(
     [...oldRoles.keys(), ...roles.keys()].filter(

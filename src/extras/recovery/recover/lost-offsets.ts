@@ -50,7 +50,8 @@ function keptOffset(source: Contents, copy: Contents, groupId: bigint): number {
 
 /** Two copies of one partition have the same first epoch, whatever they call it. */
 function partingOffset(one: Lineage | undefined, other: Lineage | undefined): number {
-  const [a, b] = [epochsOf(one, ''), epochsOf(other, '')]
+  const a = epochsOf(one, '')
+  const b = epochsOf(other, '')
   const first = [...a, ...b].flatMap(({ id, term }) => (term === 0 ? id : []))
   return sharedOffset(a, b, first) ?? 0
 }

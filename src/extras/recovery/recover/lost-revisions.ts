@@ -101,7 +101,8 @@ function hasGap(contents: Contents, { next }: Gap): boolean {
 
 /** The end of a gap is no write either. */
 function countWritten(after: number, last: number, gaps: readonly Gap[]): number {
-  let [count, at] = [0, after]
+  let count = 0
+  let at = after
   for (const gap of [...gaps, { last, next: last }]) {
     count += Math.max(0, Math.min(gap.last, last) - at)
     at = Math.max(at, gap.next)

@@ -51,7 +51,8 @@ export function joinOffsets(
     const { groupId, firstOffset, endOffset } = replica
     const kept = keptOffset(replica)
     if (kept === undefined) return []
-    const [topic, partition] = [standings.get(groupId)?.topic ?? '', partitionOf(groupId)]
+    const topic = standings.get(groupId)?.topic ?? ''
+    const partition = partitionOf(groupId)
     return { topic, partition, first: Math.max(kept, firstOffset), last: endOffset - 1 }
   })
 }

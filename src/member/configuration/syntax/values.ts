@@ -223,7 +223,8 @@ export function authToken(): ValueSchema<AuthTokenConfiguration> {
     if (signMethod === undefined) return 'must have a sign-method, such as sign-method=RS256'
     const ttl = readValue(duration(), given.get('ttl') ?? defaultTtl)
     if ('problem' in ttl) return 'must have a ttl such as 5m, 90s or 1h30m'
-    const [publicKeyPath, privateKeyPath] = [given.get('pub-key'), given.get('priv-key')]
+    const publicKeyPath = given.get('pub-key')
+    const privateKeyPath = given.get('priv-key')
     return { jwt: { signMethod, publicKeyPath, privateKeyPath, ttlMs: ttl.value } }
   })
 }

@@ -230,7 +230,8 @@ export class ReplaceableLevelEngine implements ReplaceableEngine {
       await engine.close()
       throw writeFailure(error)
     }
-    const [before, folderBefore] = [this.#current, this.#folder]
+    const before = this.#current
+    const folderBefore = this.#folder
     this.#current = engine
     this.#folder = folder
     this.#listen(engine)

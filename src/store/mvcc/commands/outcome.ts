@@ -61,7 +61,8 @@ export class Outcome implements ApplyOutcome {
   }
 
   effectiveOf(command: Command): EffectiveCommand | undefined {
-    const [response, write] = [this.responseOfWrites, this.#write]
+    const response = this.responseOfWrites
+    const write = this.#write
     return response && write && effectiveCommand(command, response, write)
   }
 

@@ -44,7 +44,8 @@ export function* readRevisedKeys(
   const hasTopicMetadata = reservesPrefix(reader) && keys.some(isReservedKey)
   const revisions = [revision - 1, revision, readable.revision]
   const changes: RevisedKey[] = []
-  let [bytes, pausedAtBytes] = [0, 0]
+  let bytes = 0
+  let pausedAtBytes = 0
   for (const key of keys) {
     const versions = revisions.map((at) => readKey(reader, key, at))
     const [before, after, current] = versions

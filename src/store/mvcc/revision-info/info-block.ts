@@ -97,7 +97,8 @@ export class BlockWriter {
     }
     const { newest } = table
     const most = Math.min(text.length, newest.length)
-    let [prefix, suffix] = [0, 0]
+    let prefix = 0
+    let suffix = 0
     while (prefix < most && isSameAscii(text, prefix, newest, prefix)) prefix++
     while (
       prefix + suffix < most &&

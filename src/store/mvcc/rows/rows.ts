@@ -163,7 +163,9 @@ export function isTombstone({ modRevision }: KeyValue): boolean {
   return modRevision === 0
 }
 
-const [keyTag, createRevisionTag, modRevisionTag] = [10, 16, 24]
+const keyTag = 10
+const createRevisionTag = 16
+const modRevisionTag = 24
 
 /** Like {@link isTombstone} for a stored change, but parses no put whose key is short. */
 export function isTombstoneRow(value: Buffer): boolean {

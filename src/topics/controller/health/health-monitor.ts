@@ -290,7 +290,8 @@ export class HealthMonitor {
     const { metadata, store } = this.#options
     const voters = this.#voters
     const isUp = (id: bigint) => up.has(id)
-    const [totals, reported] = [{ ...noPartitions }, { ...noPartitions }]
+    const totals = { ...noPartitions }
+    const reported = { ...noPartitions }
     let shortest: PartitionFindings['shortest']
     this.#wanted.keepOnly(metadata.topics)
     const examples = new Map<PartitionState, string[]>(partitionStates.map((state) => [state, []]))

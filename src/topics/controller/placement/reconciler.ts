@@ -192,7 +192,8 @@ export class Reconciler {
   async #compare(): Promise<void> {
     const { groups, metadata } = this.#options
     const { revision } = metadata
-    const [changed, topics] = [this.#changed, this.#changedTopics]
+    const changed = this.#changed
+    const topics = this.#changedTopics
     this.#changed = new Set()
     this.#changedTopics = new Set()
     const removals: bigint[] = []

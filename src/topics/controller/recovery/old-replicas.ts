@@ -75,7 +75,8 @@ export class OldReplicas {
     const old = new Map<bigint, Standing>()
     for (const [id, standing] of await held.standingsOf(ids, signal)) {
       const { topic, lineage } = standing
-      const [status, archived] = [groups.status(id), archivedEnds.get(id)]
+      const status = groups.status(id)
+      const archived = archivedEnds.get(id)
       invariant(archived !== undefined, 'only an archived partition can be behind its archive')
       // The write applies only to this lineage, which may be newer than the cached one.
       if (lineage?.hold || !status || !endsBeforeArchive(status, lineage, archived)) continue

@@ -185,7 +185,8 @@ export class BackupFeed {
   }
 
   #wait(ends: readonly [bigint, number][], signal: CancelSignal): Promise<number[]> {
-    const [broker, clock] = [this.#broker, this.#clock]
+    const broker = this.#broker
+    const clock = this.#clock
     const partitions = ends.map(([id, offset]) => {
       const topicId = topicIdOf(id)
       return {

@@ -31,7 +31,9 @@ export class Producers {
     const producers = new Producers()
     const reader = new ByteReader(bytes)
     while (reader.remaining > 0) {
-      const [id, nextSequence, dateMs] = [reader.uint64(), reader.uint53(), reader.uint53()]
+      const id = reader.uint64()
+      const nextSequence = reader.uint53()
+      const dateMs = reader.uint53()
       const offsets = Array.from({ length: reader.uint8() }, () => reader.uint53())
       producers.#known.set(id, { id, nextSequence, dateMs, offsets })
     }

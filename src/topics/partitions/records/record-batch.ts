@@ -85,7 +85,9 @@ export function decodeExpiry(data: Buffer): ProducerExpiry | undefined {
 /** Returns undefined for a record batch. */
 export function decodeRemoval(data: Buffer): Removal | undefined {
   if (countRecords(data) > 0) return undefined
-  const [from, to, bytes] = [data.readDoubleLE(4), data.readDoubleLE(12), data.readDoubleLE(20)]
+  const from = data.readDoubleLE(4)
+  const to = data.readDoubleLE(12)
+  const bytes = data.readDoubleLE(20)
   return { from, to, bytes }
 }
 

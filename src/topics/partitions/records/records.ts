@@ -426,7 +426,8 @@ export function producersIn(summary: Buffer): Producers {
 
 function decodeSummary(summary: Buffer) {
   const reader = new ByteReader(summary)
-  const [firstOffset, sizeBytes] = [reader.uint53(), reader.uint53()]
+  const firstOffset = reader.uint53()
+  const sizeBytes = reader.uint53()
   return { firstOffset, sizeBytes, producers: Producers.decode(reader.bytes(reader.remaining)) }
 }
 

@@ -131,7 +131,8 @@ function decodeChanges(journal: Buffer): Map<bigint, Listing> {
   const reader = new ByteReader(journal)
   const text = () => reader.bytes(reader.uint32()).toString()
   while (reader.remaining > 0) {
-    const [id, kind] = [reader.uint64(), reader.uint8()]
+    const id = reader.uint64()
+    const kind = reader.uint8()
     if (kind === changeKind.removed) replicas.delete(id)
     else if (kind === changeKind.intact) replicas.set(id, 'intact')
     else replicas.set(id, { asideLog: reader.uint32(), damage: { file: text(), reason: text() } })
