@@ -147,7 +147,7 @@ const repeats: Projects = {
     ...ordinary,
     env: grpcJs,
     include: [
-      'test/{api/grpc,member,extras,system,cli,client,embed}/**/*.test.ts',
+      'test/{api/grpc,member,extras,system,cli,client,settings,embed}/**/*.test.ts',
       'test/api/http/protocols.test.ts',
     ],
     exclude: ['test/member/{configuration,migrations,data-directory}/**', '**/logger-adapter.*'],

@@ -1,6 +1,7 @@
 import '../base/runtime/missing-globals.js'
 import { type CancelSignal, CancelSource } from '../base/async/cancel-signal.js'
 import type { MetastoreError } from '../base/errors/errors.js'
+import { Config, type ConfigOptions } from '../settings/config/config.js'
 import { type Event, EventType, type KeyValue } from '../wire/index.js'
 import { untilClosed } from './closing.js'
 import {
@@ -12,7 +13,6 @@ import {
   type StoreCalls,
   Watch,
 } from './concurrency/index.js'
-import { Config, type ConfigOptions } from './config/config.js'
 import {
   type ClientCallOptions,
   type ClientConnection,

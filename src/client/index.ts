@@ -1,5 +1,9 @@
 export type { ArchiveSummary } from '../domain/problems/archive-summary.js'
 export type { Problem } from '../domain/problems/kinds.js'
+export type { Config, ConfigChange, ConfigOptions } from '../settings/config/config.js'
+export type { RollingConfigOptions } from '../settings/config/rolling-options.js'
+export { LivePrefixes } from '../settings/source/live-prefixes.js'
+export type { PrefixEntry, PrefixSnapshot } from '../settings/source/prefix-snapshot.js'
 export {
   type Change,
   type Client,
@@ -9,10 +13,6 @@ export {
 } from './client.js'
 export { Closing } from './closing.js'
 export { callsAs, readPages, type StoreCalls, Watch } from './concurrency/index.js'
-export type { Config, ConfigChange, ConfigOptions } from './config/config.js'
-export { LivePrefixes } from './config/live-prefixes.js'
-export type { PrefixEntry, PrefixSnapshot } from './config/prefix-snapshot.js'
-export type { RollingConfigOptions } from './config/rolling-options.js'
 export { connect } from './connect.js'
 export {
   type ConnectOptions,

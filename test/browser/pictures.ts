@@ -2,8 +2,8 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Browser, Page } from 'playwright-core'
-import { encodeReport, stateOf } from '../../src/client/rollout/state/instance-report.js'
 import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
+import { encodeReport, stateOf } from '../../src/settings/fleet/instance-report.js'
 import { launchBrowser, visit } from './browser.js'
 
 /** The picture in the README. */

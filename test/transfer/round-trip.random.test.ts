@@ -3,8 +3,8 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
-import { mergeSettings, settingsOf } from '../../src/client/config/config-tree.js'
 import { schemaProblems } from '../../src/schema/schema-check.js'
+import { mergeSettings, settingsOf } from '../../src/settings/config/config-tree.js'
 import {
   type ConfigFormat,
   planImport,

@@ -1,6 +1,6 @@
 // What the fixture `rollout-2` holds.
-import type { InstanceReport } from '../../src/client/rollout/state/instance-report.js'
-import type { RolloutRecord } from '../../src/client/rollout/state/rollout-record.js'
+import type { InstanceReport } from '../../src/settings/fleet/instance-report.js'
+import type { RolloutRecord } from '../../src/settings/fleet/rollout-record.js'
 
 export const state = (revision: number) => ({
   revision,

@@ -1,9 +1,9 @@
 // Shows instance reports. All text in a report is untrusted.
 
 import { escapeControls } from '../../base/encoding/quoting.js'
-import type { InstanceState } from '../../client/rollout/state/instance-state.js'
-import { rejectionsOf } from '../../client/rollout/state/rejections.js'
-import type { Instance, InstanceSurvey } from '../../client/rollout/state/survey.js'
+import type { InstanceState } from '../../settings/fleet/instance-state.js'
+import { rejectionsOf } from '../../settings/fleet/rejections.js'
+import type { Instance, InstanceSurvey } from '../../settings/fleet/survey.js'
 import { formatCount } from '../base/format.js'
 import { useRollback } from '../history/use-rollback.js'
 import type { Followers } from './followers.js'

@@ -1,6 +1,7 @@
 import { parseSkipped } from '../../base/errors/skipped-revisions.js'
-import { markOf, parseReport } from '../../client/rollout/state/instance-report.js'
-import type { ReadPast } from '../../client/rollout/state/settings-changes.js'
+import { isRecordKey } from '../../domain/keys/client-keys.js'
+import { markOf, parseReport } from '../../settings/fleet/instance-report.js'
+import type { ReadPast } from '../../settings/fleet/settings-changes.js'
 import {
   checkScopeCount,
   type Followed,
@@ -10,8 +11,7 @@ import {
   type Scope,
   type SettingEntry,
   Surveyor,
-} from '../../client/rollout/state/survey.js'
-import { isRecordKey } from '../../domain/keys/client-keys.js'
+} from '../../settings/fleet/survey.js'
 import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import type { RangeResponse } from '../base/messages.js'

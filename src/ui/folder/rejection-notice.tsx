@@ -1,8 +1,8 @@
 // Says what is rejected, and which change is at fault. All text in a report or a record is untrusted.
 
 import { escapeControls, excerpt, shellWord } from '../../base/encoding/quoting.js'
-import { type ChangeSummary, diagnose } from '../../client/rollout/state/diagnosis.js'
-import type { Rejected } from '../../client/rollout/state/rejections.js'
+import { type ChangeSummary, diagnose } from '../../settings/fleet/diagnosis.js'
+import type { Rejected } from '../../settings/fleet/rejections.js'
 import { shown, textOf } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { recordName, rolloutFolder } from '../../../src/client/rollout/state/rollout-keys.js'
 import { belongsToClient, isHiddenRecord } from '../../../src/domain/keys/client-keys.js'
+import { recordName, rolloutFolder } from '../../../src/settings/fleet/rollout-keys.js'
 
 const digest = '0123456789abcdef'
 

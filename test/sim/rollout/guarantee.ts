@@ -1,4 +1,4 @@
-// The four lines of the guarantee in src/client/rollout/README.md. Its exceptions are part of the rules.
+// The four lines of the guarantee in src/settings/rollout/README.md. Its exceptions are part of the rules.
 
 import {
   type Change,

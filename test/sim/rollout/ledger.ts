@@ -1,7 +1,7 @@
 // What happened, as seen from outside. Of the product's bookkeeping, it has only what the guarantee is
 // stated in: what the record called stable, whom it admitted, and when each report existed.
 
-import type { RolloutRecord, Version } from '../../../src/client/rollout/state/rollout-record.js'
+import type { RolloutRecord, Version } from '../../../src/settings/fleet/rollout-record.js'
 import type { Setup } from './setup.js'
 import { idOf, type Kind, type Values } from './values.js'
 

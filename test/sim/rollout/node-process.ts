@@ -1,10 +1,10 @@
 import type { Clock } from '../../../src/base/time/clock.js'
-import { Config, type ConfigOptions } from '../../../src/client/config/config.js'
-import type { ConfigHost } from '../../../src/client/config/config-host.js'
-import type { CacheStorage } from '../../../src/client/config/snapshot-cache.js'
 import { type ClientConnection, ClientContext } from '../../../src/client/context.js'
-import type { Identity } from '../../../src/client/rollout/reporter.js'
 import { textValues } from '../../../src/client/values.js'
+import { Config, type ConfigOptions } from '../../../src/settings/config/config.js'
+import type { ConfigHost } from '../../../src/settings/config/config-host.js'
+import type { Identity } from '../../../src/settings/source/reporter.js'
+import type { CacheStorage } from '../../../src/settings/source/snapshot-cache.js'
 import type { Connection } from './connection.js'
 
 interface Machine {

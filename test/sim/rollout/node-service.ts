@@ -1,5 +1,5 @@
 import type { InstanceHost, InstanceSettings } from '../../../src/cli/commands/run/instance.js'
-import type { Config } from '../../../src/client/config/config.js'
+import type { Config } from '../../../src/settings/config/config.js'
 import type { Connection } from './connection.js'
 import { NodeProcess } from './node-process.js'
 import type { SimulatedProgram } from './program.js'

@@ -1,9 +1,9 @@
 import { vi } from 'vitest'
 import * as verdicts from '../../../src/cli/commands/instances/wait-verdict.js'
-import { Checkup } from '../../../src/client/rollout/checkup.js'
-import * as firstValues from '../../../src/client/rollout/first-values.js'
-import * as admission from '../../../src/client/rollout/state/admission.js'
-import * as decisions from '../../../src/client/rollout/state/reconcile.js'
+import * as admission from '../../../src/settings/fleet/admission.js'
+import * as decisions from '../../../src/settings/fleet/reconcile.js'
+import { Checkup } from '../../../src/settings/rollout/checkup.js'
+import * as firstValues from '../../../src/settings/rollout/first-values.js'
 
 export interface RolloutBug {
   readonly name: string

@@ -1,5 +1,5 @@
 import type { Random } from '../../../src/base/random.js'
-import type { Environment, Program } from '../../../src/cli/commands/run/supervisor.js'
+import type { Environment, Program } from '../../../src/settings/run/supervisor.js'
 import type { SimulatedProcess } from '../world/process.js'
 import type { Ledger, Life, Run } from './ledger.js'
 import { behaviourOf, idOf, keys } from './values.js'

@@ -1,5 +1,5 @@
-import { defaultBakeMs } from '../../../src/client/rollout/checkup.js'
-import { defaultTimeoutMs } from '../../../src/client/rollout/readiness.js'
+import { defaultBakeMs } from '../../../src/settings/rollout/checkup.js'
+import { defaultTimeoutMs } from '../../../src/settings/rollout/readiness.js'
 
 export const features = [
   /** `--ready`. Without it, nothing could detect a hang, so such values crash instead. */

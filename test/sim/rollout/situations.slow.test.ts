@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { asProgram } from '../../../src/base/caller.js'
-import { recordLimits } from '../../../src/client/rollout/state/rollout-record.js'
+import { recordLimits } from '../../../src/settings/fleet/rollout-record.js'
 import { withFleet } from './explore.js'
 import { checkGuarantee } from './guarantee.js'
 import { Operator } from './operator.js'

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { encodeReport } from '../../../src/client/rollout/state/instance-report.js'
+import { encodeReport } from '../../../src/settings/fleet/instance-report.js'
 import { ImportKeysRequest, KeyChange, putOp } from '../../../src/wire/index.js'
 import { bytes, rejection } from '../../support/requests.js'
 import { enableAuthFor, put, setQuota, setSchema, startWithRules } from '../rules/rules-cluster.js'

@@ -2,10 +2,10 @@
 // long after their change.
 
 import { hasCode } from '../../../base/errors/errors.js'
-import { findChangeRevision, lastPutOf } from '../../../client/config/change-revision.js'
-import { type InstancesStore, rangeOfScope } from '../../../client/rollout/follow-instances.js'
-import type { Rejected } from '../../../client/rollout/state/rejections.js'
-import { scopesOf } from '../../../client/rollout/state/survey.js'
+import { type InstancesStore, rangeOfScope } from '../../../settings/deploy/follow-instances.js'
+import type { Rejected } from '../../../settings/fleet/rejections.js'
+import { scopesOf } from '../../../settings/fleet/survey.js'
+import { findChangeRevision, lastPutOf } from '../../../settings/source/change-revision.js'
 
 /** Names the change behind each rejection, if its revision is another. */
 export async function changeNotesOf(

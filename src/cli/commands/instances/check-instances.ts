@@ -1,13 +1,13 @@
 // What `metastore instances` does, apart from parsing and printing.
 
 import type { Clock } from '../../../base/time/clock.js'
-import type { InstancesStore } from '../../../client/rollout/follow-instances.js'
-import { rejectionsOf } from '../../../client/rollout/state/rejections.js'
+import { promoteStored, retryTrials } from '../../../settings/deploy/edit-records.js'
+import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
+import { quotaStallOf } from '../../../settings/deploy/quota-stall.js'
+import { rejectionsOf } from '../../../settings/fleet/rejections.js'
 import { changeNotesOf } from './change-notes.js'
-import { promoteStored, retryTrials } from './edit-records.js'
 import { type Finding, findUndo } from './find-undo.js'
 import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
-import { quotaStallOf } from './quota-stall.js'
 import { undoRejected } from './undo-on-reject.js'
 import { checkProblem } from './wait-verdict.js'
 import { type Wait, watchInstances } from './watch-instances.js'

@@ -2,13 +2,9 @@
 
 import { decodeUtf8 } from '../../../base/encoding/byte-string.js'
 import { quote } from '../../../base/encoding/quoting.js'
-import type { PastEntry, ReadPast } from '../../../client/rollout/state/settings-changes.js'
-import {
-  type Followed,
-  type InstanceSurvey,
-  scopesOf,
-} from '../../../client/rollout/state/survey.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
+import type { PastEntry, ReadPast } from '../../../settings/fleet/settings-changes.js'
+import { type Followed, type InstanceSurvey, scopesOf } from '../../../settings/fleet/survey.js'
 import { listOf } from './instances-output.js'
 
 export interface Change {

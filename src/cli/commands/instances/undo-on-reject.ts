@@ -1,6 +1,6 @@
 import { messageOf } from '../../../base/errors/errors.js'
-import type { InstancesStore } from '../../../client/rollout/follow-instances.js'
 import { transferStoreOf } from '../../../client/stored-entries.js'
+import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
 import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
 import type { Finding, UndoCommand } from './find-undo.js'
 import type { Change } from './own-change.js'

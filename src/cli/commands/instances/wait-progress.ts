@@ -2,8 +2,8 @@
 
 import { escapeControls, quote } from '../../../base/encoding/quoting.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
-import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
-import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
+import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
+import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { counted, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { CommandProcess } from '../../serve/serve.js'

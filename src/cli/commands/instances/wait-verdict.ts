@@ -1,9 +1,9 @@
 // Decides from a survey whether a wait is over. It does no I/O.
 
 import { quote } from '../../../base/encoding/quoting.js'
-import { type Fleet, isMember } from '../../../client/rollout/state/fleets.js'
-import { summarizeRollout } from '../../../client/rollout/state/rollout-summary.js'
-import type { Instance, InstanceSurvey } from '../../../client/rollout/state/survey.js'
+import { type Fleet, isMember } from '../../../settings/fleet/fleets.js'
+import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
+import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { counted } from '../../output/printing.js'
 import { namesOf } from './instances-output.js'
 

@@ -5,9 +5,9 @@ import { spawn } from 'cross-spawn'
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { sleep } from '../../../base/time/timers.js'
+import { type Environment, type Program, stopRequests } from '../../../settings/run/supervisor.js'
 import { isForeground, listProcesses } from './process-table.js'
 import { ProcessTree } from './process-tree.js'
-import { type Environment, type Program, stopRequests } from './supervisor.js'
 
 /** A terminal sends these to every process of the foreground job. */
 const terminalSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH', 'SIGBREAK']

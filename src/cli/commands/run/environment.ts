@@ -1,6 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
 import type { PrefixSnapshot } from '../../../client/index.js'
+import type { Environment } from '../../../settings/run/supervisor.js'
+import { loadsCode } from '../../../settings/run/unsafe-variables.js'
 import { fromText } from '../../../transfer/index.js'
 import {
   belongsTo,
@@ -18,8 +20,6 @@ import {
 } from '../../../transfer/keys/index.js'
 import { rejectAlteredVariables } from '../../altered-text.js'
 import { withoutCredentials } from '../shared/client-flags.js'
-import type { Environment } from './supervisor.js'
-import { loadsCode } from './unsafe-variables.js'
 
 /** Linux's limit on `NAME=value` with its terminating NUL. */
 const maxVariableBytes = 128 * 1024

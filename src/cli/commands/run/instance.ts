@@ -1,14 +1,25 @@
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
-import { changeRevisionOf, unusableValuesWarning } from '../../../client/config/change-revision.js'
-import type { CacheStorage } from '../../../client/config/snapshot-cache.js'
 import type { StoreCalls } from '../../../client/index.js'
 import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
-import { Follower } from '../../../client/rollout/follower.js'
-import { type Probe, type Readiness, readinessOf } from '../../../client/rollout/readiness.js'
-import type { Objection } from '../../../client/rollout/report-tracker.js'
-import { type Departure, type Identity, objectionOf } from '../../../client/rollout/reporter.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
+import { Follower } from '../../../settings/rollout/follower.js'
+import { type Probe, type Readiness, readinessOf } from '../../../settings/rollout/readiness.js'
+import { ProbeCommand } from '../../../settings/run/probe-command.js'
+import {
+  changedNames,
+  type Environment,
+  type OnChange,
+  type Program,
+  Supervisor,
+} from '../../../settings/run/supervisor.js'
+import {
+  changeRevisionOf,
+  unusableValuesWarning,
+} from '../../../settings/source/change-revision.js'
+import type { Objection } from '../../../settings/source/report-tracker.js'
+import { type Departure, type Identity, objectionOf } from '../../../settings/source/reporter.js'
+import type { CacheStorage } from '../../../settings/source/snapshot-cache.js'
 import {
   caseWarnings,
   describeProblems,
@@ -29,15 +40,7 @@ import {
   layersOf,
   VariableError,
 } from './environment.js'
-import { ProbeCommand } from './probe-command.js'
 import { SchemaError } from './settings-schema.js'
-import {
-  changedNames,
-  type Environment,
-  type OnChange,
-  type Program,
-  Supervisor,
-} from './supervisor.js'
 
 const defaultKillTimeoutMs = 10_000
 

@@ -12,7 +12,7 @@ import {
   type PrefixSnapshot,
   type RemoteStore,
 } from '../../../client/index.js'
-import type { Reporter } from '../../../client/rollout/reporter.js'
+import type { Reporter } from '../../../settings/source/reporter.js'
 import type { StoredEntry } from '../../../transfer/index.js'
 import { alteredVariables, rejectAlteredVariables } from '../../altered-text.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'

@@ -1,6 +1,6 @@
 import type { PrefixSnapshot } from '../../../client/index.js'
-import type { Objection } from '../../../client/rollout/report-tracker.js'
-import { objectionOf, type Reporter } from '../../../client/rollout/reporter.js'
+import type { Objection } from '../../../settings/source/report-tracker.js'
+import { objectionOf, type Reporter } from '../../../settings/source/reporter.js'
 import { ExpansionError } from '../../../transfer/keys/index.js'
 import { MissingKeysError } from './export-content.js'
 import type { Verdicts } from './file-updater.js'

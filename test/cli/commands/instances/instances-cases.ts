@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '../../../../src/base/time/clock.js'
-import { encodeReport, stateOf } from '../../../../src/client/rollout/state/instance-report.js'
-import { Surveyor } from '../../../../src/client/rollout/state/survey.js'
 import { connect } from '../../../../src/client.js'
+import { encodeReport, stateOf } from '../../../../src/settings/fleet/instance-report.js'
+import { Surveyor } from '../../../../src/settings/fleet/survey.js'
 import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'
 

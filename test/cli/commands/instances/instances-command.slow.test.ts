@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { beforeAll, expect, test } from 'vitest'
-import { encodeReport } from '../../../../src/client/rollout/state/instance-report.js'
+import { encodeReport } from '../../../../src/settings/fleet/instance-report.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 import { waitFor } from '../../../support/wait-for.js'

@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from 'vitest'
-import { encodeRecord } from '../../../../src/client/rollout/state/rollout-record.js'
 import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
+import { encodeRecord } from '../../../../src/settings/fleet/rollout-record.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 import { openFleet } from './instances-cases.js'

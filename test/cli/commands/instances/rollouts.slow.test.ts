@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
-import { promoteStored } from '../../../../src/cli/commands/instances/edit-records.js'
 import { connectStore } from '../../../../src/client/connect-store.js'
+import { promoteStored } from '../../../../src/settings/deploy/edit-records.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import {
   beforeNext,

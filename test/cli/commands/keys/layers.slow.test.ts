@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../../../src/cli/commands/run/environment.js'
 import { ExportContent } from '../../../../src/cli/commands/transfer/export-content.js'
 import { readInvocation } from '../../../../src/cli/parsing/command-line.js'
-import { mergeSettings, settingsOf } from '../../../../src/client/config/config-tree.js'
+import { mergeSettings, settingsOf } from '../../../../src/settings/config/config-tree.js'
 
 /** Gives the same layers of keys and values to each consumer. */
 function consumers(...values) {

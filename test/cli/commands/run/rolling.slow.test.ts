@@ -1,7 +1,7 @@
 // What a fleet of `run` does in single situations. The explorer in test/sim/rollout mixes them.
 
 import { describe, expect, test } from 'vitest'
-import { encodeRecord } from '../../../../src/client/rollout/state/rollout-record.js'
+import { encodeRecord } from '../../../../src/settings/fleet/rollout-record.js'
 import type { Feature } from '../../../sim/rollout/setup.js'
 import { prefixes } from '../../../sim/rollout/values.js'
 import { all, folder, old, play, type Tools } from './simulated-fleet.js'

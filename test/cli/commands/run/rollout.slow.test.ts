@@ -1,7 +1,7 @@
 // Rollouts of real programs. rolling.slow.test.ts has the rules.
 
 import { expect, onTestFinished, test } from 'vitest'
-import { recordOf } from '../../../client/rollout/report-cases.js'
+import { recordOf } from '../../../settings/source/report-cases.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 import { StartedProcess } from '../../../support/started-process.js'

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../../../src/cli/commands/run/environment.js'
 import { ProcessTree } from '../../../../src/cli/commands/run/process-tree.js'
-import { Supervisor } from '../../../../src/cli/commands/run/supervisor.js'
-import { loadsCode } from '../../../../src/cli/commands/run/unsafe-variables.js'
 import { readInvocation } from '../../../../src/cli/parsing/command-line.js'
+import { Supervisor } from '../../../../src/settings/run/supervisor.js'
+import { loadsCode } from '../../../../src/settings/run/unsafe-variables.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 
 const parse = (words) => readInvocation({ words, environment: {}, readFile: () => '' })

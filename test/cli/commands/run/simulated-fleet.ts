@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { asProgram } from '../../../../src/base/caller.js'
-import { rolloutFolder } from '../../../../src/client/rollout/state/rollout-keys.js'
+import { rolloutFolder } from '../../../../src/settings/fleet/rollout-keys.js'
 import { withFleet } from '../../../sim/rollout/explore.js'
 import type { Fleet } from '../../../sim/rollout/fleet.js'
 import { Operator } from '../../../sim/rollout/operator.js'

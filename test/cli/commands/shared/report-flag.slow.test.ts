@@ -2,11 +2,8 @@ import { EventEmitter } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { runCommand } from '../../../../src/cli/command.js'
-import {
-  hasLeftCleanly,
-  parseReport,
-} from '../../../../src/client/rollout/state/instance-report.js'
-import { rejects, reportOf, runs } from '../../../client/rollout/report-cases.js'
+import { hasLeftCleanly, parseReport } from '../../../../src/settings/fleet/instance-report.js'
+import { rejects, reportOf, runs } from '../../../settings/source/report-cases.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 

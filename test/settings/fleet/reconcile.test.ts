@@ -1,0 +1,186 @@
+import { expect, test } from 'vitest'
+import type { Member } from '../../../src/settings/fleet/fleet-members.js'
+import {
+  type Facts,
+  firstRecord,
+  reconcile,
+  retried,
+} from '../../../src/settings/fleet/reconcile.js'
+import {
+  encodeRecord,
+  parseRecord,
+  type RolloutRecord,
+  type Stage,
+} from '../../../src/settings/fleet/rollout-record.js'
+import { seededRandom } from '../../support/seeded-random.js'
+
+const stateAt = (revision: number) => ({ revision, marks: [{ keys: 1, modRevision: revision }] })
+const idle = firstRecord(['app/'], { id: 1, state: stateAt(1) })
+const failure = { reason: 'it exited', instance: 'a' }
+const baking: Stage = { name: 'baking' }
+const spreading: Stage = { name: 'spreading' }
+const checking: Stage = { name: 'checking', failure }
+const paused: Stage = { name: 'paused', failure }
+const halted: Stage = { name: 'halted', cause: 'failed', failure }
+
+/** Trial 3, of version 2. */
+function trying(stage: Stage, wave: string[] = [], counts = {}): RolloutRecord {
+  const version = { id: 2, state: stateAt(2) }
+  return { ...idle, wave, trial: { id: 3, version, stage, lost: 0, repeats: 0, ...counts } }
+}
+
+const member = (name: string, status: Partial<Member> = {}): Member => ({
+  name,
+  health: 'ready',
+  runs: [1],
+  hasLeft: false,
+  ...status,
+})
+const ahead = (name: string, status = {}) => member(name, { runs: [2], ...status })
+const failed = (status = {}, stableFailsToo?: boolean) =>
+  member('a', { failure: { trial: 3, reason: 'it exited', stableFailsToo }, ...status })
+const fleetOf = (size: number) => Array.from({ length: size }, (_, at) => member(`m${at}`))
+const storedAt = (revision: number, ...sameAs: number[]) => ({
+  stored: { state: stateAt(revision), sameAs, alike: sameAs },
+})
+
+function next(record: RolloutRecord, members: Member[], facts: Partial<Facts> = {}) {
+  return reconcile(record, { nextId: 9, members, isQuiet: false, stored: undefined, ...facts })
+}
+
+const invitedBy = ({ invited }: RolloutRecord) => invited.map(({ instance }) => instance)
+
+test('a change invites the youngest instance, and admits it once it accepts', () => {
+  const invited = next(idle, [member('a'), member('b')], storedAt(2))
+  expect(invited).toMatchObject({ trial: { id: 9, stage: baking }, wave: [] })
+  expect(invited.invited).toEqual([{ id: 9, instance: 'b' }])
+  expect(next(invited, [member('a'), member('b', { accepts: 8 })])).toEqual(invited)
+  const admitted = next(invited, [member('a'), member('b', { accepts: 9 })])
+  expect(admitted).toMatchObject({ invited: [], wave: ['b'] })
+})
+
+test.for<[string, RolloutRecord, Member[], string]>([
+  ['is ready', trying(baking, ['a']), [ahead('a')], 'baking'],
+  ['is proven', trying(baking, ['a']), [ahead('a', { health: 'proven' })], 'spreading'],
+  ['vanishes', trying(baking, ['a']), [], 'baking'],
+  ['vanishes as the second', trying(baking, ['a'], { lost: 1 }), [], 'lost'],
+  ['vanishes after its wave', trying(spreading, [], { pioneers: ['a'], lost: 1 }), [], 'lost'],
+  ['leaves cleanly', trying(baking, ['a'], { lost: 1 }), [ahead('a', { hasLeft: true })], 'baking'],
+  ['fails', trying(spreading, ['a']), [failed({ health: 'starting' })], 'checking'],
+  ['is ready without the change', trying(checking), [failed()], 'checking'],
+  ['lasts without the change', trying(checking), [failed({}, false)], 'failed'],
+  ['stops before that', trying(checking), [failed({ hasLeft: true })], 'paused'],
+  [
+    'rejects it while down',
+    trying(baking),
+    [failed({ health: 'down', runs: [] }, false)],
+    'failed',
+  ],
+  ['fails without it too', trying(checking), [failed({}, true)], 'paused'],
+  ['vanishes during that check', trying(checking), [], 'paused'],
+  ['fails beside another', trying(checking), [failed(), member('c', { health: 'down' })], 'paused'],
+  ['is inconclusive a third time', trying(checking, [], { repeats: 2 }), [], 'paused'],
+  ['is inconclusive a fourth time', trying(checking, [], { repeats: 3 }), [], 'inconclusive'],
+])('the stage after the admitted instance %s', ([, record, members, expected]) => {
+  const { stage } = next(record, [member('b'), ...members]).trial
+  expect(stage.name === 'halted' ? stage.cause : stage.name).toBe(expected)
+})
+
+test.for<[string, Stage, number[], Member, number, number]>([
+  ['waits for a running trial', baking, [2], member('a'), 3, 2],
+  ['waits for a check', checking, [1, 2], failed(), 3, 2],
+  ['replaces a trial that an instance cannot read', baking, [2], member('a', { refuses: 2 }), 9, 9],
+  ['joins a paused trial', paused, [2], member('a'), 3, 9],
+  ['joins a halted trial', halted, [2], member('a'), 3, 9],
+  ['replaces a halted trial of leased keys', halted, [1, 2], member('a'), 9, 9],
+])('a change to leased keys %s', ([, stage, alike, instance, id, version]) => {
+  const stored = { state: stateAt(5), sameAs: [], alike }
+  const { trial } = next(trying(stage), [instance], { stored })
+  expect(trial).toMatchObject({ id, version: { id: version } })
+})
+
+test('a pause ends once all are ready, and one has recovered or the fleet is quiet', () => {
+  const recovered = member('a', { recoveredIn: 3 })
+  const down = member('b', { health: 'down' })
+  const repeated = { id: 9, stage: baking, repeats: 1 }
+  expect(next(trying(paused), [member('b')]).trial.stage).toEqual(paused)
+  expect(next(trying(paused), [recovered, down], { isQuiet: true }).trial.stage).toEqual(paused)
+  expect(next(trying(paused), [recovered]).trial).toMatchObject(repeated)
+  expect(next(trying(paused), [member('b')], { isQuiet: true }).trial).toMatchObject(repeated)
+})
+
+test('a halt lasts until a retry', () => {
+  const record = trying(halted)
+  expect(next(record, [ahead('a', { health: 'proven' })], { isQuiet: true })).toEqual(record)
+  expect(retried(record, 9).trial).toMatchObject({ id: 9, stage: baking })
+  expect(retried(trying(spreading), 9)).toEqual(trying(spreading))
+})
+
+test('a change becomes stable once it is proven and all are ready with it', () => {
+  const stableOf = (stage: Stage, other: Member) =>
+    next(trying(stage), [ahead('a'), other]).stable.id
+  expect(stableOf(spreading, ahead('b'))).toBe(2)
+  expect(stableOf(baking, ahead('b'))).toBe(1)
+  expect(stableOf(spreading, member('b'))).toBe(1)
+  expect(stableOf(spreading, ahead('b', { health: 'starting' }))).toBe(1)
+})
+
+test('an undo needs no trial, and a rewrite keeps the one under way', () => {
+  const undone = next(trying(halted), [ahead('a'), member('b')], storedAt(5, 1))
+  expect(undone).toMatchObject({ trial: undefined, stable: { id: 1, state: stateAt(5) } })
+  expect(invitedBy(undone)).toEqual(['a'])
+  const { trial } = next(trying(halted), [member('a')], storedAt(5, 2))
+  expect(trial).toMatchObject({ id: 3, stage: halted, version: { id: 2, state: stateAt(5) } })
+})
+
+test('a newer change waits for a start, and an older one is ignored', () => {
+  const idAfter = (health: Member['health'], revision: number) =>
+    next(trying(baking, ['a']), [ahead('a', { health })], storedAt(revision)).trial?.id
+  expect([idAfter('starting', 5), idAfter('ready', 5), idAfter('ready', 1)]).toEqual([3, 9, 3])
+})
+
+test.for([
+  [1, 1],
+  [7, 1],
+  [8, 2],
+  [200, 50],
+])('a wave in a fleet of %i has %i', ([size, width]) => {
+  expect(next(trying(spreading), fleetOf(size)).invited).toHaveLength(width)
+})
+
+test('an instance that is down goes first, and one that is starting holds up the wave', () => {
+  const down = member('a', { health: 'down' })
+  const starting = member('a', { health: 'starting' })
+  expect(invitedBy(next(trying(spreading), [down, ...fleetOf(3)]))).toEqual(['a'])
+  expect(invitedBy(next(trying(spreading), [starting, ...fleetOf(3)]))).toEqual([])
+})
+
+test('any facts give a record that parses, admits only those who accept, and keeps to a quarter', () => {
+  const { below } = seededRandom(1)
+  const pick = <T>(...items: T[]): T => items[below(items.length)]
+  let admissions = 0
+  for (let round = 0; round < 2000; round++) {
+    const members = fleetOf(1 + below(12)).map(({ name }) =>
+      member(name, {
+        health: pick('ready', 'ready', 'ready', 'ready', 'waiting', 'starting', 'down', 'proven'),
+        runs: pick([1], [1], [2], [1, 2], []),
+        accepts: pick(undefined, 4, 4, 5),
+        hasLeft: below(10) === 0,
+      }),
+    )
+    const names = members.map(({ name }) => name)
+    const wave = names.filter(() => below(12) === 0)
+    const invited = names.map((instance) => ({ id: 4, instance }))
+    const stage = pick(baking, spreading, checking, paused, halted, undefined)
+    const record = { ...(stage ? trying(stage) : idle), wave, invited }
+    const after = next(record, members, pick({}, {}, storedAt(5), storedAt(5, 1)))
+    expect(parseRecord(encodeRecord(after), 10)).toEqual({ record: after })
+    const added = members.filter(({ name }) => after.wave.includes(name) && !wave.includes(name))
+    if (added.length === 0) continue
+    admissions++
+    expect(added.filter(({ accepts, hasLeft }) => accepts !== 4 || hasLeft)).toEqual([])
+    const quarter = after.trial?.stage.name === 'baking' ? 1 : Math.max(1, members.length / 4)
+    expect(after.wave.length).toBeLessThanOrEqual(quarter)
+  }
+  expect(admissions).toBeGreaterThan(100)
+})
