@@ -3,6 +3,7 @@ export type { ErrorCode } from './base/errors/error-catalogue.js'
 export { isTemporaryError } from './base/errors/error-kinds.js'
 export { MetastoreError } from './base/errors/errors.js'
 export { connect } from './client/connect.js'
+export { type ConnectFromOptions, connectFrom } from './client/connect-from.js'
 export type { ConnectOptions } from './client/connect-store.js'
 export type {
   ArchiveSummary,
@@ -67,7 +68,6 @@ export type {
   WithPrevious,
   WriteOptions,
 } from './client/index.js'
-export { type ConnectFromOptions, connectFrom } from './client/settings/connect-from.js'
 export type {
   AlterTopicOptions,
   Consumer,

@@ -20,6 +20,7 @@ export {
   extraCredentials,
   type StoreOptions,
 } from './connect-store.js'
+export { ConnectionSettings } from './connection/connection-settings.js'
 export type { ClientCallOptions, Entry } from './context.js'
 export type { CampaignOptions, CampaignWork } from './coordination/campaign.js'
 export type { Leadership, Lock } from './coordination/lock.js'
@@ -51,7 +52,6 @@ export { readStatus, type StatusOptions, surveyMembers } from './operations/stat
 export type { RangeOptions, RangeResult, ReadOptions, ScanOptions } from './reads.js'
 export { changeRule, getSchema, listRules } from './rules.js'
 export type { StandardSchema } from './schema.js'
-export { ConnectionSettings } from './settings/connection-settings.js'
 export { createWithReplicas } from './topics/default-replicas.js'
 export { PartitionReader, type RecordBatch } from './topics/partition-reader.js'
 export { pollPartitions } from './topics/poll-partitions.js'

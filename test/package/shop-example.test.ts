@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { connectFrom } from '../../src/client/settings/connect-from.js'
+import { connectFrom } from '../../src/client/connect-from.js'
 import { type Instance, installShop, members, type Shop } from './shop-example.js'
 
 let shop: Shop

@@ -2,11 +2,11 @@
 
 import { keyAfter, rangeOf } from '../../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
+import { findSkipped } from '../../../client/find-skipped.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
 import { prefixAdvice } from '../../parsing/request-flags.js'
-import { findSkipped } from '../shared/find-skipped.js'
 
 export interface Listing {
   /** The store's revision when the listing started. */

@@ -2,6 +2,7 @@ import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { transferStoreOf } from '../../../client/stored-entries.js'
+import { readUndoPlan } from '../../../client/undo-reading.js'
 import { isNamedLikeOffsets } from '../../../domain/keys/client-keys.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import {
@@ -22,7 +23,6 @@ import { confirm } from '../shared/prompts.js'
 import { explainRuleRejection } from '../shared/rule-rejection.js'
 import { suggestBackup } from './backup-advice.js'
 import { Preview } from './preview.js'
-import { readUndoPlan } from './undo-reading.js'
 
 /** How often `--force` plans and writes, while other clients keep changing the keys. */
 const maxForcedAttempts = 5

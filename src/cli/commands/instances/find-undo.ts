@@ -2,16 +2,16 @@
 // It only reads.
 
 import { hasCode, messageOf } from '../../../base/errors/errors.js'
+import { findSkipped } from '../../../client/find-skipped.js'
 import { readPages } from '../../../client/index.js'
 import { entryOf } from '../../../client/stored-entries.js'
+import { readUndoPlan } from '../../../client/undo-reading.js'
 import { type InstancesStore, rangeOfScope } from '../../../settings/deploy/follow-instances.js'
 import { type Diagnosis, diagnose } from '../../../settings/fleet/diagnosis.js'
 import type { Rejected } from '../../../settings/fleet/rejections.js'
 import type { PastEntry, ReadPast } from '../../../settings/fleet/settings-changes.js'
 import { UndoError, type UndoPlan } from '../../../transfer/index.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
-import { readUndoPlan } from '../history/undo-reading.js'
-import { findSkipped } from '../shared/find-skipped.js'
 
 export interface UndoCommand {
   /** A command line for a shell. */

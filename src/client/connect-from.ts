@@ -1,11 +1,11 @@
-import { configurationError } from '../../base/errors/errors.js'
-import type { Client } from '../client.js'
-import { connectClient } from '../connect.js'
-import type { ConnectOptions } from '../connect-store.js'
-import { warn } from '../listeners.js'
-import { checkOptions } from '../values.js'
-import { readClientFolder } from './client-folder.js'
-import { ConnectionSettings } from './connection-settings.js'
+import { configurationError } from '../base/errors/errors.js'
+import type { Client } from './client.js'
+import { connectClient } from './connect.js'
+import type { ConnectOptions } from './connect-store.js'
+import { readClientFolder } from './connection/client-folder.js'
+import { ConnectionSettings } from './connection/connection-settings.js'
+import { warn } from './listeners.js'
+import { checkOptions } from './values.js'
 
 /** The options of `connect` without `tls`. They take precedence over the variables. */
 export type ConnectFromOptions = Omit<ConnectOptions, 'tls'>

@@ -1,11 +1,11 @@
 import { appendFileSync, cpSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { readClientFolder } from '../../../src/client/settings/client-folder.js'
-import { connectFrom } from '../../../src/index.js'
-import { createMetastore } from '../../support/embedded-server.js'
-import { createCluster, sourced } from '../../support/init-cluster.js'
-import { temporaryFolder } from '../../support/temporary-folder.js'
+import { readClientFolder } from '../../src/client/connection/client-folder.js'
+import { connectFrom } from '../../src/index.js'
+import { createMetastore } from '../support/embedded-server.js'
+import { createCluster, sourced } from '../support/init-cluster.js'
+import { temporaryFolder } from '../support/temporary-folder.js'
 
 const invalid = (text: string) =>
   expect.objectContaining({ code: 'configuration-invalid', message: expect.stringContaining(text) })

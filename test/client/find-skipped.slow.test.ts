@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
-import { parseSkipped } from '../../../../src/base/errors/skipped-revisions.js'
-import { pastOf } from '../../../../src/cli/commands/instances/find-undo.js'
-import { connectStore } from '../../../../src/client/index.js'
-import { readChanges } from '../../../../src/settings/fleet/settings-changes.js'
-import { CallError } from '../../../../src/ui/base/server.js'
-import { pastOf as pastInUi } from '../../../../src/ui/folder/live-survey.js'
-import { type HttpMember, serveHttp } from '../../../api/http/http-member.js'
-import { runLine } from '../../../support/run-command.js'
+import { CancelSource } from '../../src/base/async/cancel-signal.js'
+import { parseSkipped } from '../../src/base/errors/skipped-revisions.js'
+import { pastOf } from '../../src/cli/commands/instances/find-undo.js'
+import { connectStore } from '../../src/client/index.js'
+import { readChanges } from '../../src/settings/fleet/settings-changes.js'
+import { CallError } from '../../src/ui/base/server.js'
+import { pastOf as pastInUi } from '../../src/ui/folder/live-survey.js'
+import { type HttpMember, serveHttp } from '../api/http/http-member.js'
+import { runLine } from '../support/run-command.js'
 
 const [first, second] = [1e9 + 5, 2e9 + 6]
 let served: HttpMember

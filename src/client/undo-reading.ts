@@ -1,18 +1,18 @@
 // Reads what the undo planner needs, with gRPC.
 
-import { toByteString } from '../../../base/encoding/bytes.js'
-import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { callHistory } from '../../../client/index.js'
-import { entryOf, type ImportStore, transferStoreOf } from '../../../client/stored-entries.js'
+import { toByteString } from '../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import {
   defaultTransactionLimits,
   planUndo,
   type RevisedKey,
   readTopics,
   type UndoPlan,
-} from '../../../transfer/index.js'
-import { HistoryService } from '../../../wire/generated/services.js'
-import type { RevisedKey as RevisedKeyMessage } from '../../../wire/index.js'
+} from '../transfer/index.js'
+import { HistoryService } from '../wire/generated/services.js'
+import type { RevisedKey as RevisedKeyMessage } from '../wire/index.js'
+import { callHistory } from './history-calls.js'
+import { entryOf, type ImportStore, transferStoreOf } from './stored-entries.js'
 
 /** @throws UndoError; MetastoreError `unimplemented`, and the errors of `History.Revision` */
 export async function readUndoPlan(store: ImportStore, revision: number): Promise<UndoPlan> {

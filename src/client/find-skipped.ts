@@ -1,7 +1,8 @@
-import { hasCode } from '../../../base/errors/errors.js'
-import { parseSkipped, type SkippedRevisions } from '../../../base/errors/skipped-revisions.js'
-import { callHistory, type RemoteStore } from '../../../client/index.js'
-import { HistoryService } from '../../../wire/generated/services.js'
+import { hasCode } from '../base/errors/errors.js'
+import { parseSkipped, type SkippedRevisions } from '../base/errors/skipped-revisions.js'
+import { HistoryService } from '../wire/generated/services.js'
+import { callHistory } from './history-calls.js'
+import type { RemoteStore } from './transport/remote-store.js'
 
 /**
  * Returns the revisions around `revision`, if a recovery skipped it and no compaction has passed it.
