@@ -82,6 +82,8 @@ async function compileForBundlers(): Promise<void> {
   const dir = join(output, 'esm')
   await build({
     ...inputOptions(['index', 'client']),
+    // Compiles `using` away, because a bundler's parser may be older than Node.
+    transform: { target: 'es2025' },
     output: {
       ...compactText,
       dir,

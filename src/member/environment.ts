@@ -111,7 +111,7 @@ export interface MemberNetwork {
   readonly listenWhileWaiting?: (options: WaitingListenerOptions) => Promise<WaitingListener>
 }
 
-export type Describer = Pick<ClusterDescriber, 'describe' | 'close'>
+export type Describer = Pick<ClusterDescriber, 'describe' | 'close'> & Disposable
 
 export type MemberResolver = Pick<NameResolver, 'addressesOf' | 'servicesOf' | 'close'>
 

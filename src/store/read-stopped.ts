@@ -135,5 +135,6 @@ function withRows(view: EngineView, rows: ReadonlyMap<ByteString, Buffer | undef
     getMany: (keys) => keys.map(get),
     scan: (range) => view.scan(range),
     close: () => view.close(),
+    [Symbol.dispose]: () => view.close(),
   }
 }

@@ -26,5 +26,6 @@ export function skippingView(view: EngineView, skips: (row: Row) => boolean): En
     getMany: (keys) => view.getMany(keys),
     scan: (range) => skippingScan(view.scan(range), skips),
     close: () => view.close(),
+    [Symbol.dispose]: () => view.close(),
   }
 }

@@ -33,7 +33,11 @@ const storedRecord = async (dataDirectory: string) =>
 const withoutPeers: MemberNetwork = {
   ...system.network,
   checkAddresses: async () => {},
-  openDescriber: () => ({ describe: () => Promise.reject(new Error('down')), close() {} }),
+  openDescriber: () => ({
+    describe: () => Promise.reject(new Error('down')),
+    close() {},
+    [Symbol.dispose]() {},
+  }),
   openPeers: (options, listener) => ({
     ...system.network.openPeers({ ...options, peers: new Map() }, listener),
     setPeers() {},

@@ -101,18 +101,14 @@ export class SpillingEngine implements Engine {
 
   /** Copying in place frees memory too: a small value keeps its whole slab of Node's buffer pool. */
   async #copyTo(engine: Engine): Promise<void> {
-    const view = this.#current.view()
-    try {
-      const scan = view.scan({ gte: '', lt: undefined })
-      while (true) {
-        const rows = await scan.next(rowsPerCopy)
-        if (rows.length === 0) break
-        const copies = new Map(rows.map(({ key, value }) => [key, Buffer.from(value)]))
-        engine.commit(copies, 0)
-        if (engine.congested) await engine.flush()
-      }
-    } finally {
-      view.close()
+    using view = this.#current.view()
+    const scan = view.scan({ gte: '', lt: undefined })
+    while (true) {
+      const rows = await scan.next(rowsPerCopy)
+      if (rows.length === 0) break
+      const copies = new Map(rows.map(({ key, value }) => [key, Buffer.from(value)]))
+      engine.commit(copies, 0)
+      if (engine.congested) await engine.flush()
     }
     this.#current = engine
     this.#writtenBytes = 0

@@ -244,7 +244,7 @@ class WatchedQueue {
 
   /** Returns when the queue must be reloaded. */
   async #watchFrom(startRevision: number): Promise<void> {
-    const watch = new Watch(
+    using watch = new Watch(
       this.#calls,
       { ...queueRange(this.#name), startRevision },
       this.#options,
@@ -259,8 +259,6 @@ class WatchedQueue {
       }
     } catch (error) {
       if (!hasCode(error, 'compacted')) throw error
-    } finally {
-      watch.close()
     }
   }
 

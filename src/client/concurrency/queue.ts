@@ -239,12 +239,8 @@ export async function* watchFirst(
     const revision = header?.revision ?? 0
     if (first !== undefined) yield { revision, keyValue: first }
     const range = first === undefined ? queueRange(name) : { key: first.key }
-    const watch = new SingleStreamWatch(calls, { ...range, startRevision: revision + 1 }, options)
-    try {
-      yield* changesOf(watch, first)
-    } finally {
-      watch.close()
-    }
+    using watch = new SingleStreamWatch(calls, { ...range, startRevision: revision + 1 }, options)
+    yield* changesOf(watch, first)
   }
 }
 
@@ -289,13 +285,11 @@ async function deletionOf(
   signal: CancelSignal | undefined,
 ): Promise<void> {
   const request = { key, startRevision: fromRevision, filters: [FilterType.NOPUT] }
-  const watch = new SingleStreamWatch(calls, request, { signal, urgent: true })
+  using watch = new SingleStreamWatch(calls, request, { signal, urgent: true })
   try {
     if ((await watch.next()) === undefined) throw readCanceledError(signal?.reason)
   } catch (error) {
     if (!hasCode(error, 'compacted')) throw error
-  } finally {
-    watch.close()
   }
 }
 

@@ -67,6 +67,10 @@ export class Watch implements WatchListener {
     this.#queue.wake()
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   send(response: WatchResponse): boolean {
     const { canceled, events } = response
     if (canceled) this.ended(errorOfCancel(response, this.#request.key))

@@ -82,6 +82,10 @@ export class ClusterDescriber {
     this.#dialed = undefined
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #dial(timeoutMs: number): Dialed {
     this.close()
     const { clock, tls } = this.#options

@@ -19,25 +19,21 @@ export async function stageRows(
   if (!isRowFormat2(meta)) return undefined
   const replacement = await engine.replacement()
   const converter = new RowConverter()
-  const view = engine.view()
-  try {
-    let batch = new Map<string, Buffer>()
-    const meter = new BatchMeter()
-    for await (const rows of readRows(view, { gte: '', lt: undefined, priority: 'start' })) {
-      advance(rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0))
-      for (const { key, value } of converter.convert(rows)) {
-        // A copy, so that the batch does not keep the dropped rows of the scan's buffer alive.
-        batch.set(key, Buffer.from(value))
-        if (!meter.fills(value.length)) continue
-        await replacement.add(batch)
-        batch = new Map()
-      }
+  using view = engine.view()
+  let batch = new Map<string, Buffer>()
+  const meter = new BatchMeter()
+  for await (const rows of readRows(view, { gte: '', lt: undefined, priority: 'start' })) {
+    advance(rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0))
+    for (const { key, value } of converter.convert(rows)) {
+      // A copy, so that the batch does not keep the dropped rows of the scan's buffer alive.
+      batch.set(key, Buffer.from(value))
+      if (!meter.fills(value.length)) continue
+      await replacement.add(batch)
+      batch = new Map()
     }
-    for (const { key, value } of converter.addedRows) batch.set(key, value)
-    await replacement.add(batch)
-  } finally {
-    view.close()
   }
+  for (const { key, value } of converter.addedRows) batch.set(key, value)
+  await replacement.add(batch)
   converter.verify()
   await replacement.finish(appliedIndexOf(meta))
   return replacement

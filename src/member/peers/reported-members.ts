@@ -60,20 +60,16 @@ export class ReportedMembers {
   }
 
   async #ask(url: string): Promise<void> {
-    const describer = this.#parts.openDescriber(url)
-    try {
-      const cluster = await describer.describe({ wantsSeedOffer: true }, { signal: this.#closing })
-      const { clusterId, members, appliedIndex = 0, isEmpty } = cluster
-      // One that has yet to load its data does not know whether that has authentication.
-      if (clusterId !== this.#parts.clusterId || (members.length === 0 && !isEmpty)) return
-      this.#byUrl.set(url, {
-        members: members.map(({ memberId: id, name, peerUrls }) => ({ id, name, peerUrls })),
-        appliedIndex,
-        isAuthEnabled: cluster.isAuthEnabled === true,
-        isServing: cluster.isServing === true,
-      })
-    } finally {
-      describer.close()
-    }
+    using describer = this.#parts.openDescriber(url)
+    const cluster = await describer.describe({ wantsSeedOffer: true }, { signal: this.#closing })
+    const { clusterId, members, appliedIndex = 0, isEmpty } = cluster
+    // One that has yet to load its data does not know whether that has authentication.
+    if (clusterId !== this.#parts.clusterId || (members.length === 0 && !isEmpty)) return
+    this.#byUrl.set(url, {
+      members: members.map(({ memberId: id, name, peerUrls }) => ({ id, name, peerUrls })),
+      appliedIndex,
+      isAuthEnabled: cluster.isAuthEnabled === true,
+      isServing: cluster.isServing === true,
+    })
   }
 }

@@ -23,13 +23,12 @@ export function observePeers(data: OpenedData): void {
   const poll = async (url: string) => {
     await pause(environment.clock, askIntervalMs, signal)
     if (!isNeeded()) return
-    const describer = openDescriber(data, url)
+    using describer = openDescriber(data, url)
     for (; isNeeded(); await pause(environment.clock, askIntervalMs, signal)) {
       if (canServe(await askPeer(data, url, describer, { timeoutMs, signal }))) serving.add(url)
       else serving.delete(url)
       clientPorts.observe(serving.size > 0)
     }
-    describer.close()
   }
   const others = peers.members.filter(({ id }) => id !== identity.memberId)
   for (const url of others.flatMap(({ peerUrls }) => peerUrls).filter(isPeerUrl)) {

@@ -29,10 +29,6 @@ export async function bulkLoad(
 }
 
 async function hasRows(engine: Engine): Promise<boolean> {
-  const view = engine.view()
-  try {
-    return (await view.scan({ gte: '', lt: undefined }).next(1)).length > 0
-  } finally {
-    view.close()
-  }
+  using view = engine.view()
+  return (await view.scan({ gte: '', lt: undefined }).next(1)).length > 0
 }

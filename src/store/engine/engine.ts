@@ -53,7 +53,7 @@ export function corruptionIn(rows: CorruptionSink, error: unknown): unknown {
 }
 
 /** A point-in-time view, unaffected by later commits. The caller must close it. */
-export interface EngineView extends CorruptionSink {
+export interface EngineView extends CorruptionSink, Disposable {
   get(key: ByteString): Buffer | undefined
   /** Returns the values in the order of `keys`, asynchronously if many must be read from disk. */
   getMany(keys: readonly ByteString[]): Values | Promise<Values>

@@ -170,6 +170,10 @@ class MemoryView implements EngineView {
     this.#onClose(this)
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   #mustBeOpen(): void {
     if (this.#closed) throw closedError('view')
   }

@@ -94,19 +94,15 @@ export class Snapshots {
       await nextTurn()
       if (signal?.aborted) throw signal.reason
     }
-    const contents = state.keyValues.capture(pause)
-    try {
-      if (onBaseState !== undefined) onBaseState(await this.#baseState(contents, pause))
-      const { appliedIndex, appliedTerm } = contents
-      const { sizeBytes, pieces } = await encodeSnapshot(contents, {
-        appliedIndex,
-        appliedTerm,
-        members: members.list(),
-      })
-      yield* responses(sizeBytes, pieces)
-    } finally {
-      contents.close()
-    }
+    using contents = state.keyValues.capture(pause)
+    if (onBaseState !== undefined) onBaseState(await this.#baseState(contents, pause))
+    const { appliedIndex, appliedTerm } = contents
+    const { sizeBytes, pieces } = await encodeSnapshot(contents, {
+      appliedIndex,
+      appliedTerm,
+      members: members.list(),
+    })
+    yield* responses(sizeBytes, pieces)
   }
 
   /** Call in the same tick as `contents` was captured. */

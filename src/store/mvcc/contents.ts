@@ -92,7 +92,7 @@ export interface StateContents {
 }
 
 /** A snapshot of a live state. The caller must close it. */
-export interface CapturedContents extends StateContents {
+export interface CapturedContents extends StateContents, Disposable {
   readonly appliedIndex: number
   readonly appliedTerm: number
   /** The revision of the last change. */
@@ -179,6 +179,7 @@ export function captureContents(
     applyState: () =>
       encodeApplyState(view, { [leasePrefix]: leaseCount, [alarmPrefix]: alarms.length }, pause),
     close: () => reader.close(),
+    [Symbol.dispose]: () => reader.close(),
   }
 }
 

@@ -46,27 +46,23 @@ export async function readStoredState(
   rows: Pick<Engine, 'view'>,
   release: Release,
 ): Promise<StoredState> {
-  const view = rows.view()
-  try {
-    const requiredVersion = view.get(requiredVersionRow)?.toString() ?? firstVersion
-    requireVersion(release.version, requiredVersion, 'the stored state')
-    const quota = view.get(quotaRow)
-    const meta = decodeMeta(view.get(metaRow))
-    return {
-      applied: {
-        ...meta,
-        quota: quota === undefined ? SetQuota.create() : SetQuota.decode(quota),
-      },
-      requiredVersion,
-      leases: await readTable(view, leasePrefix, leaseOf),
-      alarms: await readTable(view, alarmPrefix, ({ value }) => Alarm.decode(value)),
-      auth: await readAuth(view),
-      rules: await readStoredRules(view),
-      info: readStoredInfo(view, meta.revision),
-      gaps: RevisionGaps.read(view),
-    }
-  } finally {
-    view.close()
+  using view = rows.view()
+  const requiredVersion = view.get(requiredVersionRow)?.toString() ?? firstVersion
+  requireVersion(release.version, requiredVersion, 'the stored state')
+  const quota = view.get(quotaRow)
+  const meta = decodeMeta(view.get(metaRow))
+  return {
+    applied: {
+      ...meta,
+      quota: quota === undefined ? SetQuota.create() : SetQuota.decode(quota),
+    },
+    requiredVersion,
+    leases: await readTable(view, leasePrefix, leaseOf),
+    alarms: await readTable(view, alarmPrefix, ({ value }) => Alarm.decode(value)),
+    auth: await readAuth(view),
+    rules: await readStoredRules(view),
+    info: readStoredInfo(view, meta.revision),
+    gaps: RevisionGaps.read(view),
   }
 }
 
@@ -81,7 +77,7 @@ export async function recoverChanges(
   savedRevision: number,
   meta: Meta,
 ): Promise<void> {
-  const view = engine.view()
+  using view = engine.view()
   const unsaved = readChanges(view, {
     fromRevision: savedRevision + 1,
     toRevision: meta.revision,
@@ -91,16 +87,12 @@ export async function recoverChanges(
     allowsLostRows: true,
   })
   const unfinished = changeRows(meta.revision + 1, Number.MAX_SAFE_INTEGER)
-  try {
-    for await (const rows of unsaved) {
-      for (const row of rows) indexChange(index, row)
-    }
-    for await (const rows of readRows(view, { ...unfinished, priority: 'start' })) {
-      engine.commit(new Map(rows.map(({ key }) => [key, undefined])), meta.appliedIndex)
-      if (engine.congested) await engine.flush()
-    }
-  } finally {
-    view.close()
+  for await (const rows of unsaved) {
+    for (const row of rows) indexChange(index, row)
+  }
+  for await (const rows of readRows(view, { ...unfinished, priority: 'start' })) {
+    engine.commit(new Map(rows.map(({ key }) => [key, undefined])), meta.appliedIndex)
+    if (engine.congested) await engine.flush()
   }
 }
 

@@ -39,7 +39,8 @@ test('a join outlasts its deadline while the timeout is still backing off', asyn
   let open = 0
   const openDescriber = () => {
     open++
-    return { describe, close: () => open-- }
+    const close = () => open--
+    return { describe, close, [Symbol.dispose]: close }
   }
   const network = { checkAddresses: async () => {}, openDescriber }
   const environment = { ...system, clock, network, logger: recordingLogger([]) }

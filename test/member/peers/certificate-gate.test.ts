@@ -70,7 +70,7 @@ function gateOf(wishes = {}) {
     credentials: { current: filesOf(ca, state.own) },
     clients: { isRequired: true, ...state.allowed },
   }
-  const openDescriber = () => ({ describe: describeCluster, close: () => {} })
+  const openDescriber = () => ({ describe: describeCluster, close() {}, [Symbol.dispose]() {} })
   const options = {
     configuration: {
       electionTimeoutMs: 1000,

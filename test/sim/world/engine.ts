@@ -60,6 +60,7 @@ export class SimulatedEngine implements ReplaceableEngine {
       getMany: (keys) => this.later(() => view.getMany(keys)),
       scan: (range) => this.scan(view, range),
       close: () => view.close(),
+      [Symbol.dispose]: () => view.close(),
     }
   }
 

@@ -130,6 +130,7 @@ function memberNetwork({ network }: World, options: EnvironmentOptions): MemberN
       describe: (request) =>
         network.describeCluster(name, process, url, PeerClusterRequest.create(request)),
       close: () => {},
+      [Symbol.dispose]: () => {},
     }),
     listenForClients: async (services) => {
       const port = new ClientPort(process, `http://${name}:2379`, services)

@@ -38,6 +38,7 @@ export class FaultyReadEngine extends SimulatedEngine {
       getMany: (keys) => this.lookUp(() => view.getMany(keys)),
       scan: (range) => this.skipRows(view.scan(range), range),
       close: () => view.close(),
+      [Symbol.dispose]: () => view.close(),
     }
   }
 

@@ -9,21 +9,17 @@ export async function askPasswords(
   prompts: readonly string[],
   { stdin, stderr }: CommandProcess,
 ): Promise<string[]> {
-  const reader = createInterface({ input: stdin, terminal: true, historySize: 0 })
+  using reader = createInterface({ input: stdin, terminal: true, historySize: 0 })
   const lines = reader[Symbol.asyncIterator]()
   const answers: string[] = []
-  try {
-    for (const prompt of prompts) {
-      stderr.write(prompt)
-      const { value, done } = await lines.next()
-      stderr.write('\n')
-      if (done) throw new MetastoreError('request-canceled', 'no password entered')
-      answers.push(value)
-    }
-    return answers
-  } finally {
-    reader.close()
+  for (const prompt of prompts) {
+    stderr.write(prompt)
+    const { value, done } = await lines.next()
+    stderr.write('\n')
+    if (done) throw new MetastoreError('request-canceled', 'no password entered')
+    answers.push(value)
   }
+  return answers
 }
 
 /** Throws unless a person at a terminal answers yes. */

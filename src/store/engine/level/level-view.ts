@@ -107,6 +107,10 @@ export class LevelView implements EngineView {
     this.#onClose(this)
   }
 
+  [Symbol.dispose](): void {
+    this.close()
+  }
+
   /** `missing` lists, in order, the keys whose entry in `values` is null. */
   async #readMany(
     missing: readonly ByteString[],

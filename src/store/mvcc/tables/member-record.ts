@@ -24,12 +24,8 @@ export function isRemovedMember(engine: Pick<Engine, 'get'>, memberId: bigint): 
 
 /** Whether a removed member is missing from the removed machines: it never started, or a release before 0.11.0 removed it. */
 export async function hasNamelessRemoval(engine: Pick<Engine, 'view'>): Promise<boolean> {
-  const view = engine.view()
-  try {
-    return (await readTable(view, removedMemberPrefix, ({ value }) => value.length)).includes(0)
-  } finally {
-    view.close()
-  }
+  using view = engine.view()
+  return (await readTable(view, removedMemberPrefix, ({ value }) => value.length)).includes(0)
 }
 
 /**

@@ -93,20 +93,16 @@ async function follow(
   revision: number,
 ): Promise<void> {
   const request = { ...metadataRange, startRevision: revision + 1 }
-  const watch = new Watch(callsAs(topicController, store), request, { signal })
-  try {
-    for (;;) {
-      const events = await watch.next()
-      if (events === undefined) return
-      // While the prefix is not reserved, puts are user keys. Deletions may come from a reset.
-      const changes = events.filter(({ type }) => store.isPrefixReserved || type !== EventType.PUT)
-      await database.write(
-        changes.map(({ type, kv: { key, value } }) => {
-          return { key, value: type === EventType.PUT ? value : undefined }
-        }),
-      )
-    }
-  } finally {
-    watch.close()
+  using watch = new Watch(callsAs(topicController, store), request, { signal })
+  for (;;) {
+    const events = await watch.next()
+    if (events === undefined) return
+    // While the prefix is not reserved, puts are user keys. Deletions may come from a reset.
+    const changes = events.filter(({ type }) => store.isPrefixReserved || type !== EventType.PUT)
+    await database.write(
+      changes.map(({ type, kv: { key, value } }) => {
+        return { key, value: type === EventType.PUT ? value : undefined }
+      }),
+    )
   }
 }

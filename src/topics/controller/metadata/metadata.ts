@@ -200,16 +200,12 @@ export class Metadata {
     const { store } = this.#options
     if (store.isPrefixReserved !== this.#isReserved) return
     const request = { ...metadataRange, startRevision: this.#revision + 1 }
-    const watch = new Watch(callsAs(topicController, store), request, { signal: this.#closing })
-    try {
-      for (;;) {
-        const events = await watch.next()
-        if (events === undefined || store.isPrefixReserved !== this.#isReserved) return
-        if (this.#isReserved) for (const event of events) this.#apply(event)
-        this.#tell(events.at(-1)?.kv.modRevision ?? 0)
-      }
-    } finally {
-      watch.close()
+    using watch = new Watch(callsAs(topicController, store), request, { signal: this.#closing })
+    for (;;) {
+      const events = await watch.next()
+      if (events === undefined || store.isPrefixReserved !== this.#isReserved) return
+      if (this.#isReserved) for (const event of events) this.#apply(event)
+      this.#tell(events.at(-1)?.kv.modRevision ?? 0)
     }
   }
 
