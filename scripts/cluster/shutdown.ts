@@ -6,15 +6,13 @@ export class Shutdown {
   /** Aborted by a second request to quit. */
   readonly hurried: AbortSignal
   readonly #hurry = new AbortController()
-  #reach: (exitCode: number) => void = () => {}
+  readonly #exitCode = Promise.withResolvers<number>()
   #isReached = false
 
   /** Listens for signals and for the exit of the parent process. */
   constructor() {
     this.hurried = this.#hurry.signal
-    this.reached = new Promise((resolve) => {
-      this.#reach = resolve
-    })
+    this.reached = this.#exitCode.promise
     // A signal may arrive twice: once from the terminal and once forwarded by npm.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGBREAK']) {
       process.on(signal, () => this.#end(0))
@@ -40,7 +38,7 @@ export class Shutdown {
 
   #end(exitCode: number): void {
     this.#isReached = true
-    this.#reach(exitCode)
+    this.#exitCode.resolve(exitCode)
   }
 }
 

@@ -198,9 +198,7 @@ class ApiPage {
     if (!ts.isTypeReferenceNode(parent) && !ts.isExpressionWithTypeArguments(parent)) return text
     const declaration = this.#source.find(node.getSourceFile(), text)
     if (declaration === undefined) return text
-    const listed = this.#listed.get(declaration) ?? { name: text, declaration, typeOnly: true }
-    this.#listed.set(declaration, listed)
-    return listed.name
+    return this.#listed.getOrInsert(declaration, { name: text, declaration, typeOnly: true }).name
   }
 }
 

@@ -81,7 +81,7 @@ function settingSections(): string[] {
     const { group, placeholder, description, defaultNote, defaultText } = setting
     const byDefault = defaultNote === undefined ? code(defaultText) : prose(defaultNote)
     const row = [code(`--${name} ${placeholder}`), byDefault, prose(description)]
-    groups.set(group, [...(groups.get(group) ?? []), row])
+    groups.getOrInsert(group, []).push(row)
   }
   return [...groups].flatMap(([group, rows]) => [
     `## ${group.replace(/:$/, '')}`,

@@ -25,11 +25,9 @@ export class SourceDeclarations {
   readonly #files = new Map<string, ts.SourceFile>()
 
   file(path: string): ts.SourceFile {
-    const file =
-      this.#files.get(path) ??
-      ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.Latest, true)
-    this.#files.set(path, file)
-    return file
+    return this.#files.getOrInsertComputed(path, () =>
+      ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.Latest, true),
+    )
   }
 
   /** Lists the exports of a module, except those of `export *`. */

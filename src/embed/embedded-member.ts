@@ -16,7 +16,8 @@ export class EmbeddedMember {
   readonly #stop = new AbortController()
   readonly #environment: FullEnvironment
   #current: Member | undefined
-  #endTurn: (failure?: Error) => void = () => {}
+  /** Resolves when the member must close, with the failure if it is to rejoin. */
+  #turn = Promise.withResolvers<Error | undefined>()
 
   /** `environment.onFatal` is called only for a failure that no successor overcomes. */
   constructor(
@@ -28,19 +29,18 @@ export class EmbeddedMember {
     const first = Promise.withResolvers<void>()
     const onFatal = (error: Error) => {
       const rejoins = mayRejoinAfter(error, configuration)
-      this.#endTurn(rejoins ? error : undefined)
+      this.#turn.resolve(rejoins ? error : undefined)
       if (!rejoins) environment.onFatal(error)
     }
     const { signal } = this.#stop
-    let turn = this.#nextTurn()
     const running = Member.run(
       configuration,
       { ...environment, signal, onFatal },
       async (member) => {
         this.#adopt(member)
         first.resolve()
-        const failure = signal.aborted ? undefined : await turn
-        turn = this.#nextTurn()
+        const failure = signal.aborted ? undefined : await this.#turn.promise
+        this.#turn = Promise.withResolvers()
         await processRef.during(this.#closeAndLog(member))
         if (failure !== undefined) throw failure
       },
@@ -73,7 +73,7 @@ export class EmbeddedMember {
     try {
       await this.current[how]()
     } finally {
-      this.#endTurn()
+      this.#turn.resolve(undefined)
       await this.stopped
     }
   }
@@ -82,13 +82,6 @@ export class EmbeddedMember {
     this.#current = member
     const endpoints = member.clientUrls.map((url) => url.replace('http://', ''))
     this.endpoints.splice(0, this.endpoints.length, ...endpoints)
-  }
-
-  /** Resolves when the member must close, with the failure if it is to rejoin. */
-  #nextTurn(): Promise<Error | undefined> {
-    return new Promise((resolve) => {
-      this.#endTurn = resolve
-    })
   }
 
   #closeAndLog(member: Member): Promise<void> {

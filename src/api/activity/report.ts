@@ -41,7 +41,7 @@ class Row {
   sumParts(): void {
     for (const { folders, weight } of this.parts) {
       for (const { prefix, activity } of folders) {
-        addTo(entryOf(this.prefixes, prefix, noActivity), activity, weight)
+        addTo(this.prefixes.getOrInsertComputed(prefix, noActivity), activity, weight)
       }
     }
   }
@@ -65,7 +65,7 @@ export function reportOf(
     for (const { client, folders: all } of slice.clients.values()) {
       const folders = all.filter(isCounted)
       if (folders.length === 0) continue
-      const row = entryOf(rows, client.id, () => new Row(client))
+      const row = rows.getOrInsertComputed(client.id, () => new Row(client))
       row.parts.push({ folders, weight })
       for (const { activity } of folders) addTo(row.total, activity, weight)
       if (client.host !== undefined) connections.set(client.id, client)
@@ -88,10 +88,10 @@ export function mergeReports(
 ): GetClientActivityResponse {
   const rows = new Map<string, Row>()
   for (const client of reports.flatMap(({ clients }) => clients)) {
-    const row = entryOf(rows, `${client.kind} ${client.name}`, () => new Row(client))
+    const row = rows.getOrInsertComputed(`${client.kind} ${client.name}`, () => new Row(client))
     addTo(row.total, client.total ?? noActivity())
     for (const { prefix, activity = noActivity() } of client.prefixes) {
-      addTo(entryOf(row.prefixes, toByteString(prefix), noActivity), activity)
+      addTo(row.prefixes.getOrInsertComputed(toByteString(prefix), noActivity), activity)
     }
   }
   const total = sumOf(reports.flatMap(({ total }) => total ?? []))
@@ -102,7 +102,7 @@ export function mergeReports(
 /** Lists a host with many connections as one client. */
 function foldConnections(rows: Map<string, Row>, connections: Iterable<Client>): void {
   const byHost = new Map<string, Client[]>()
-  for (const each of connections) entryOf(byHost, each.host?.id ?? '', () => []).push(each)
+  for (const each of connections) byHost.getOrInsert(each.host?.id ?? '', []).push(each)
   for (const [hostId, clients] of byHost) {
     if (clients.length <= maxListedConnections && !rows.has(hostId)) continue
     const ids = [hostId, ...clients.map(({ id }) => id)]
@@ -111,7 +111,7 @@ function foldConnections(rows: Map<string, Row>, connections: Iterable<Client>):
       const row = rows.get(id) as Row
       if (shareOf(row.total, whole) >= connectionShare) continue
       rows.delete(id)
-      const hostRow = entryOf(rows, hostId, () => new Row(host as Client))
+      const hostRow = rows.getOrInsertComputed(hostId, () => new Row(host as Client))
       addTo(hostRow.total, row.total)
       hostRow.parts.push(...row.parts)
     }
@@ -135,7 +135,7 @@ function foldFolders({ prefixes, total }: Row, scope: ByteString): void {
       if (isTop || shareOf(activity, total) >= folderShare) continue
       prefixes.delete(prefix)
       addTo(
-        entryOf(prefixes, parent, () => enqueue(parent)),
+        prefixes.getOrInsertComputed(parent, () => enqueue(parent)),
         activity,
       )
     }
@@ -181,13 +181,4 @@ function rounded(activity: Activity): Activity {
     writes: Math.round(activity.writes),
     writtenBytes: Math.round(activity.writtenBytes),
   }
-}
-
-function entryOf<Value>(map: Map<string, Value>, key: string, create: () => Value): Value {
-  let value = map.get(key)
-  if (value === undefined) {
-    value = create()
-    map.set(key, value)
-  }
-  return value
 }

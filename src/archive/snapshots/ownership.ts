@@ -66,11 +66,7 @@ export async function listBackups(
   isStale: (snapshot: string) => boolean = () => false,
 ): Promise<Backup[]> {
   const found = new Map<string, { files: string[]; markers: Marker[] }>()
-  const entryOf = (snapshot: string) => {
-    const entry = found.get(snapshot) ?? { files: [], markers: [] }
-    found.set(snapshot, entry)
-    return entry
-  }
+  const entryOf = (snapshot: string) => found.getOrInsert(snapshot, { files: [], markers: [] })
   // Markers first: a snapshot is older than the marker that says that it is verified.
   for (const marker of await listMarkers(shared)) entryOf(marker.snapshot).markers.push(marker)
   for (const name of await shared.target.list('', { signal: shared.signal })) {

@@ -96,10 +96,8 @@ export async function abortable<T>(
   errorOf: (reason: unknown) => unknown = (reason) => reason,
 ): Promise<T> {
   if (signal === undefined) return work
-  let abort = (): void => {}
-  const aborted = new Promise<never>((_resolve, reject) => {
-    abort = () => reject(errorOf(signal.reason))
-  })
+  const { promise: aborted, reject } = Promise.withResolvers<never>()
+  const abort = (): void => reject(errorOf(signal.reason))
   if (signal.aborted) abort()
   signal.addEventListener('abort', abort)
   try {

@@ -35,14 +35,12 @@ export class BlockSizes {
     if (!mayDiffer) return bsize
     const device = `${(await stat(directory)).dev} ${type} ${bsize}`
     // Without an answer, err on the large side: a guess that is too small would reject writes.
-    const size =
-      this.#byDevice.get(device) ??
+    return this.#byDevice.getOrInsertComputed(device, () =>
       this.#query(directory).then(
         (text) => (/^[1-9]\d*\n?$/.test(text) ? Number(text) : bsize),
         () => bsize,
-      )
-    this.#byDevice.set(device, size)
-    return size
+      ),
+    )
   }
 }
 

@@ -287,7 +287,7 @@ class SyncedFile {
   readonly #handle: files.FileHandle
   #writing = false
   #closing: Promise<void> | undefined
-  #written: () => void = () => {}
+  #written: PromiseWithResolvers<void> | undefined
 
   /** Takes ownership of `handle`. */
   constructor(handle: files.FileHandle) {
@@ -326,15 +326,14 @@ class SyncedFile {
       this.#writing = false
       if (error === null) resolve()
       else reject(error)
-      this.#written()
+      this.#written?.resolve()
     })
   }
 
   async #close(): Promise<void> {
     if (this.#writing) {
-      await new Promise<void>((resolve) => {
-        this.#written = resolve
-      })
+      this.#written = Promise.withResolvers()
+      await this.#written.promise
     }
     await this.#handle.close()
   }

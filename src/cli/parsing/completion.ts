@@ -146,7 +146,7 @@ function valueCases(path: string, command: Command): string[] {
   for (const option of options.filter((each) => !each.isBoolean())) {
     const values = valuesOf(option).join(' ')
     const pattern = `'${path} ${option.long}${option.optional ? '=' : ''}'`
-    patterns.set(values, [...(patterns.get(values) ?? []), pattern])
+    patterns.getOrInsert(values, []).push(pattern)
   }
   return [...patterns].map(([values, each]) => `    ${each.join('|')}) candidates='${values}' ;;`)
 }

@@ -60,7 +60,7 @@ export function groupFlag(option: Option, commands: readonly CommandDefinition[]
   const meanings = new Map<string, string[]>()
   for (const { name, flags = [] } of commands) {
     const text = flags.find(({ long, hidden }) => long === option.long && !hidden)?.description
-    if (text !== undefined) meanings.set(text, [...(meanings.get(text) ?? []), name])
+    if (text !== undefined) meanings.getOrInsert(text, []).push(name)
   }
   if (meanings.size < 2) return option
   const description = [...meanings].map(([text, names]) => `${names.join(', ')}: ${text}`)

@@ -103,7 +103,7 @@ async function serveUntil(
     await Member.run(configuration, environment, async (member) => {
       announce(member, logger, process.env)
       const collection = collectWhenIdle(system.clock, v8Collector, member.store)
-      failure = await stopRequest.received
+      failure = await stopRequest.received.promise
       collection.cancel()
       if (failure !== undefined) logger.fatal('stopping after a fatal error', { error: failure })
       await closeInTime(member, configuration, logger)
@@ -162,14 +162,12 @@ class StopRequest {
   /** Aborts at the first signal. */
   readonly signal: AbortSignal
   /** Resolves with the fatal error, or with undefined after a signal. */
-  received: Promise<Error | undefined>
-  #resolve: (error: Error | undefined) => void = () => {}
+  received = Promise.withResolvers<Error | undefined>()
 
   constructor(process: CommandProcess, logger: Logger) {
     const controller = new AbortController()
     let first = { name: '', atMs: 0 }
     this.signal = controller.signal
-    this.received = this.#next()
     for (const [name, number] of stopSignals()) {
       process.on(name, () => {
         if (controller.signal.aborted) {
@@ -180,25 +178,19 @@ class StopRequest {
         first = { name, atMs: monotonicMs() }
         logger.info('closing', { signal: name })
         controller.abort()
-        this.#resolve(undefined)
+        this.received.resolve(undefined)
       })
     }
   }
 
   fail(error: Error): void {
-    this.#resolve(error)
+    this.received.resolve(error)
   }
 
   /** Clears the last error before the member restarts. */
   recover(): void {
-    this.received = this.#next()
-    if (this.signal.aborted) this.#resolve(undefined)
-  }
-
-  #next(): Promise<Error | undefined> {
-    return new Promise((resolve) => {
-      this.#resolve = resolve
-    })
+    this.received = Promise.withResolvers()
+    if (this.signal.aborted) this.received.resolve(undefined)
   }
 }
 

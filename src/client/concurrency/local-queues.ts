@@ -80,8 +80,7 @@ export class LocalQueues {
 
   async #acquire(request: AcquireRequest, options: CallOptions): Promise<Acquired> {
     const id = toByteString(keyOf(request))
-    const shared = this.#keys.get(id) ?? { calls: 0, pending: undefined }
-    this.#keys.set(id, shared)
+    const shared = this.#keys.getOrInsert(id, { calls: 0, pending: undefined })
     shared.calls++
     try {
       return await this.#enqueueAndWait(request, shared, options)
@@ -130,7 +129,7 @@ export class LocalQueues {
     }
     queue.add(waiter)
     try {
-      await abortable(waiter.turn, signal, readCanceledError)
+      await abortable(waiter.turn.promise, signal, readCanceledError)
     } finally {
       queue.delete(waiter)
       if (queue.isClosed && this.#queues.get(name) === queue) this.#queues.delete(name)
@@ -156,23 +155,17 @@ function leftToLease(): void {}
 class Waiter {
   readonly own: QueueKey
   readonly key: ByteString
-  readonly turn: Promise<void>
+  readonly turn = Promise.withResolvers<void>()
   /** There were older keys in the queue. */
   hasWaited = false
-  resolve = (): void => {}
-  reject = (_error: unknown): void => {}
 
   constructor(own: QueueKey) {
     this.own = own
     this.key = toByteString(own.key)
-    this.turn = new Promise((resolve, reject) => {
-      this.resolve = resolve
-      this.reject = reject
-    })
   }
 
   expire(): void {
-    this.reject(new MetastoreError('session-expired'))
+    this.turn.reject(new MetastoreError('session-expired'))
   }
 }
 
@@ -204,9 +197,7 @@ class WatchedQueue {
   }
 
   add(waiter: Waiter): void {
-    const others = this.#waiters.get(waiter.key)
-    if (others === undefined) this.#waiters.set(waiter.key, new Set([waiter]))
-    else others.add(waiter)
+    this.#waiters.getOrInsertComputed(waiter.key, () => new Set()).add(waiter)
     this.#settle(waiter.key)
   }
 
@@ -224,7 +215,7 @@ class WatchedQueue {
     } catch (error) {
       this.#closed.abort(undefined)
       for (const waiters of this.#waiters.values())
-        for (const waiter of waiters) waiter.reject(error)
+        for (const waiter of waiters) waiter.turn.reject(error)
     }
   }
 
@@ -283,7 +274,7 @@ class WatchedQueue {
       const { createRevision } = waiter.own
       const isKnown = this.#keys.get(key) === createRevision
       if (firstRevision < createRevision) waiter.hasWaited = true
-      else if (isKnown) waiter.resolve()
+      else if (isKnown) waiter.turn.resolve()
       if (!isKnown && createRevision <= this.#knownRevision) waiter.expire()
     }
   }

@@ -195,9 +195,7 @@ class StatusQuery {
   }
 
   #statusAt(endpoint: string): Promise<StatusResponse> {
-    const status = this.#statuses.get(endpoint) ?? this.#call(endpoint, statusMethod)
-    this.#statuses.set(endpoint, status)
-    return status
+    return this.#statuses.getOrInsertComputed(endpoint, () => this.#call(endpoint, statusMethod))
   }
 
   async #viewAt(endpoint: string): Promise<Pick<Found, 'view' | 'detailsError'>> {
@@ -219,8 +217,7 @@ class StatusQuery {
     if (!isHttps(endpoint) && this.#rpc.endpoints.every(isHttps)) {
       throw new MetastoreError('unreachable', `${endpoint} does not use TLS, but this client does`)
     }
-    const connection = this.#connections.get(endpoint) ?? this.#rpc.at(endpoint)
-    this.#connections.set(endpoint, connection)
+    const connection = this.#connections.getOrInsertComputed(endpoint, () => this.#rpc.at(endpoint))
     const timeoutError = () => new MetastoreError('deadline-exceeded')
     return withDeadline(
       { clock: this.#clock, timeoutMs: this.#timeoutMs, timeoutError },

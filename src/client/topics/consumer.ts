@@ -90,11 +90,11 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
   #isDirty = false
   #timer: Timer | undefined
   #failure: unknown
-  #wake: () => void = () => {}
+  #wakeUp: PromiseWithResolvers<void> | undefined
   readonly #end = (): void => {
     this.#options.signal?.removeEventListener('abort', this.#end)
     this.#stop.abort(undefined)
-    this.#wake()
+    this.#wakeUp?.resolve()
   }
 
   constructor(context: ClientContext<Value>, topic: string, options: ConsumerOptions) {
@@ -294,7 +294,7 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       if (records.length === 0 && gap === undefined && !this.#movedBackFrom.has(partition)) return
       await new Promise<void>((onTaken) => {
         this.#fetched.push({ batch, signal, onTaken })
-        this.#wake()
+        this.#wakeUp?.resolve()
       })
     }
     try {
@@ -400,9 +400,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
       const fetched = this.#fetched.shift()
       fetched?.onTaken()
       if (fetched !== undefined) return fetched
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
+      this.#wakeUp = Promise.withResolvers()
+      await this.#wakeUp.promise
     }
     if (this.#failure !== undefined) throw this.#failure
     return undefined

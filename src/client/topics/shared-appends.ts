@@ -32,9 +32,10 @@ export class SharedAppends {
   #isSendDue = false
 
   static of(reads: SharedReads, clock: Clock): SharedAppends {
-    const appends = SharedAppends.#byConnection.get(reads) ?? new SharedAppends(reads, clock)
-    SharedAppends.#byConnection.set(reads, appends)
-    return appends
+    return SharedAppends.#byConnection.getOrInsertComputed(
+      reads,
+      () => new SharedAppends(reads, clock),
+    )
   }
 
   private constructor(reads: SharedReads, clock: Clock) {

@@ -13,7 +13,7 @@ export class OutgoingRequest implements ClientCallListener {
   readonly response: Promise<Buffer>
   readonly #peer: Peer
   readonly #signal: CancelSignal
-  #settle: { resolve(response: Buffer): void; reject(reason: unknown): void } | undefined
+  #settle: PromiseWithResolvers<Buffer> | undefined
   #call: ClientCall | undefined
   #message: Buffer | undefined
 
@@ -21,9 +21,8 @@ export class OutgoingRequest implements ClientCallListener {
   constructor(peer: Peer, groupId: bigint, payload: Buffer, signal: CancelSignal) {
     this.#peer = peer
     this.#signal = signal
-    this.response = new Promise((resolve, reject) => {
-      this.#settle = { resolve, reject }
-    })
+    this.#settle = Promise.withResolvers()
+    this.response = this.#settle.promise
     if (signal.aborted) {
       this.handleEvent()
       return

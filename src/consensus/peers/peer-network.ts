@@ -247,8 +247,10 @@ class GroupTransport implements Transport {
   ): Promise<Buffer> {
     const { groupId, settings } = this.#options
     if (payload.length >= settings.maxMessageBytes) throw new MetastoreError('request-too-large')
-    const slots = this.#requestSlots.get(to) ?? new FairBudget(settings.maxPendingRequests)
-    this.#requestSlots.set(to, slots)
+    const slots = this.#requestSlots.getOrInsertComputed(
+      to,
+      () => new FairBudget(settings.maxPendingRequests),
+    )
     return this.#untilClosed(signal, (source) =>
       slots.run(1, { signal: source, client }, () => {
         if (source.aborted) throw source.reason

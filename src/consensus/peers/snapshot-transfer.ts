@@ -31,7 +31,7 @@ export class OutgoingSnapshot implements ClientCallListener {
   #status: PeerSnapshotStatus | undefined
   #ended = false
   #failure: unknown
-  #wake: () => void = () => {}
+  #wakeUp: PromiseWithResolvers<void> | undefined
   #checksum = 0
   #totalBytes = 0
 
@@ -88,7 +88,7 @@ export class OutgoingSnapshot implements ClientCallListener {
   }
 
   onDrain(): void {
-    this.#wake()
+    this.#wakeUp?.resolve()
   }
 
   onEnd(status: CallStatus): void {
@@ -114,11 +114,11 @@ export class OutgoingSnapshot implements ClientCallListener {
       if (this.#call !== undefined) this.#lost(reason)
       this.#connection?.destroy()
       this.#connection = undefined
-      this.#wake()
+      this.#wakeUp?.resolve()
     }
     this.#connection = new ClientConnection({
       ...dialing(this.#settings, address),
-      onConnected: () => this.#wake(),
+      onConnected: () => this.#wakeUp?.resolve(),
       onLost,
       onInternalError: (error) => this.#fail(error),
     })
@@ -143,9 +143,8 @@ export class OutgoingSnapshot implements ClientCallListener {
 
   /** Resolves when the stream drains or the RPC finishes. */
   #nextEvent(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#wake = resolve
-    })
+    this.#wakeUp = Promise.withResolvers()
+    return this.#wakeUp.promise
   }
 
   #lost(reason: string): void {
@@ -160,7 +159,7 @@ export class OutgoingSnapshot implements ClientCallListener {
 
   #end(): void {
     this.#ended = true
-    this.#wake()
+    this.#wakeUp?.resolve()
   }
 
   #throwUnlessInstalled(): void {

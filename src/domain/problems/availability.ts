@@ -15,7 +15,7 @@ export function alarmsOf(observations: readonly Observation[]): Map<bigint, Set<
   for (const text of observations.flatMap(({ status }) => status?.errors ?? [])) {
     const [, memberId = '0', alarm] = alarmPattern.exec(text) ?? []
     const id = BigInt(memberId)
-    if (alarm !== undefined) alarms.set(id, (alarms.get(id) ?? new Set<string>()).add(alarm))
+    if (alarm !== undefined) alarms.getOrInsertComputed(id, () => new Set()).add(alarm)
   }
   return alarms
 }

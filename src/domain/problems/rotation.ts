@@ -78,7 +78,7 @@ function groupByCas(
   for (const each of observations) {
     const cas = casOf(each, shownTo).filter(counts)
     const key = [...new Set(cas.map(({ fingerprint }) => short(fingerprint)))].sort().join(' and ')
-    if (key !== '') groups.set(key, [...(groups.get(key) ?? []), nameOf(each)])
+    if (key !== '') groups.getOrInsert(key, []).push(nameOf(each))
   }
   return [...groups].map(([key, names]) => `${key} on ${names.join(', ')}`)
 }

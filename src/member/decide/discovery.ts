@@ -146,7 +146,7 @@ function membersOf(
     const position = counts.get(`${isSecure} ${host}`) ?? 0
     counts.set(`${isSecure} ${host}`, position + 1)
     const key = matches.length > 0 ? undefined : `${position} ${host}`
-    urlsByMember.set(key, [...(urlsByMember.get(key) ?? []), urlOf(record)])
+    urlsByMember.getOrInsert(key, []).push(urlOf(record))
   }
   const numbers = Array.from({ length: urlsByMember.size + 1 }, (_, at) => String(at))
   const names = numbers.filter((number) => number !== ownName)

@@ -77,12 +77,10 @@ function monitoredOptions(startup: PeerStartup, tls: TlsServerOptions): () => Tl
   const known = new WeakMap<object, TlsClientOptions>()
   return () => {
     const loaded = tls.credentials.current
-    const options: TlsClientOptions = known.get(loaded) ?? {
+    return known.getOrInsertComputed(loaded, () => ({
       ...peerConnectionOptions(startup),
       onVerified: (socket) => monitor.add(socket, loaded),
-    }
-    known.set(loaded, options)
-    return options
+    }))
   }
 }
 

@@ -37,8 +37,7 @@ const peerCertificates = new WeakMap<TLSSocket, X509Certificate | undefined>()
 
 /** Call after the handshake. Reads only once, because Node consumes the chain as it returns it. */
 export function peerCertificateOf(socket: TLSSocket): X509Certificate | undefined {
-  if (!peerCertificates.has(socket)) peerCertificates.set(socket, socket.getPeerX509Certificate())
-  return peerCertificates.get(socket)
+  return peerCertificates.getOrInsertComputed(socket, () => socket.getPeerX509Certificate())
 }
 
 /** Returns a remote certificate, followed by the others that were presented with it. */

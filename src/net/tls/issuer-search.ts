@@ -95,7 +95,5 @@ export function authoritiesIn(ca: SecureContextOptions['ca']): readonly X509Cert
       .flatMap((file) => decodeLossy(Buffer.from(file)).match(pemCertificate) ?? [])
       .map((pem) => new X509Certificate(pem))
   if (typeof ca !== 'object') return parse()
-  const authorities = parsedFiles.get(ca) ?? parse()
-  parsedFiles.set(ca, authorities)
-  return authorities
+  return parsedFiles.getOrInsertComputed(ca, parse)
 }

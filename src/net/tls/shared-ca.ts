@@ -48,11 +48,9 @@ export class SharedCa {
     const chain = chainOf(certificate)
     // The caller chooses its chain, so one that is too long to search does not clear it.
     if (chain.length > maxChainLength) return true
-    const verdict =
-      this.#verdicts.get(certificate) ??
-      mayLeadTo(this.#clientCas, certificate, [...chain, ...this.#links])
-    this.#verdicts.set(certificate, verdict)
-    return verdict
+    return this.#verdicts.getOrInsertComputed(certificate, () =>
+      mayLeadTo(this.#clientCas, certificate, [...chain, ...this.#links]),
+    )
   }
 
   /**

@@ -50,11 +50,6 @@ const spareWorkers: Worker[] | undefined = process.versions.bun === undefined ? 
 
 type Task = { readonly password: string } & ({ readonly hash: string } | { readonly cost: number })
 
-interface Running {
-  readonly resolve: (result: string | boolean) => void
-  readonly reject: (error: unknown) => void
-}
-
 /**
  * Hashes in a dedicated worker thread, started on first use. Hashing on the event loop would block
  * all requests, and in Node's thread pool it would delay WAL I/O.
@@ -63,7 +58,7 @@ export class BcryptPasswords implements Passwords {
   readonly #cost: number
   readonly #turns = new FairBudget(1)
   #waitingBytes = 0
-  #running: Running | undefined
+  #running: PromiseWithResolvers<string | boolean> | undefined
   /**
    * Maps a hash to the keyed digest of the password that matched it, so that repeated logins skip
    * bcrypt.
@@ -145,10 +140,9 @@ export class BcryptPasswords implements Passwords {
   #run(task: Task): Promise<string | boolean> {
     if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
     this.#worker ??= this.#start()
-    return new Promise((resolve, reject) => {
-      this.#running = { resolve, reject }
-      this.#worker?.postMessage(task)
-    })
+    this.#running = Promise.withResolvers()
+    this.#worker?.postMessage(task)
+    return this.#running.promise
   }
 
   #start(): Worker {

@@ -87,8 +87,7 @@ export class SimpleTokens {
 
   #insert(granted: Granted): void {
     this.#tokens.set(granted.token, granted)
-    const own = this.#byUser.get(granted.caller.user) ?? new LinkedSet()
-    this.#byUser.set(granted.caller.user, own)
+    const own = this.#byUser.getOrInsertComputed(granted.caller.user, () => new LinkedSet())
     own.add(granted)
   }
 

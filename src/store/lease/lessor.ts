@@ -1,7 +1,7 @@
 import { abortable, type CancelSignal, writeCanceledError } from '../../base/async/cancel-signal.js'
 import type { HeapItem } from '../../base/collections/min-heap.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Clock, Timer } from '../../base/time/clock.js'
+import type { Clock } from '../../base/time/clock.js'
 import { DueBatches, type Pace } from './due-batches.js'
 import { LeaseCheckpoints, type LeaseRemainder } from './lease-checkpoints.js'
 
@@ -285,11 +285,6 @@ export class Lessor {
   }
 }
 
-interface Waiter {
-  readonly resolve: () => void
-  readonly reject: (error: unknown) => void
-}
-
 interface LateRenewalsOptions {
   readonly clock: Clock
   readonly lateRenewalTimeoutMs: number
@@ -297,7 +292,7 @@ interface LateRenewalsOptions {
 
 /** Renewals of an expired lease that are waiting for its revocation. */
 class LateRenewals {
-  readonly #waiters = new Set<Waiter>()
+  readonly #waiters = new Set<PromiseWithResolvers<void>>()
   readonly #options: LateRenewalsOptions
 
   constructor(options: LateRenewalsOptions) {
@@ -312,23 +307,19 @@ class LateRenewals {
   async wait(signal: CancelSignal | undefined): Promise<void> {
     if (signal?.aborted) throw new MetastoreError('request-canceled')
     const { clock, lateRenewalTimeoutMs } = this.#options
-    let onAbort = () => {}
-    let timer: Timer | undefined
-    let waiter: Waiter | undefined
+    const waiter = Promise.withResolvers<void>()
+    this.#waiters.add(waiter)
+    const timer = clock.schedule(lateRenewalTimeoutMs, () => {
+      waiter.reject(new MetastoreError('request-timed-out'))
+    })
+    const onAbort = () => waiter.reject(new MetastoreError('request-canceled'))
+    signal?.addEventListener('abort', onAbort, { once: true })
     try {
-      await new Promise<void>((resolve, reject) => {
-        waiter = { resolve, reject }
-        this.#waiters.add(waiter)
-        timer = clock.schedule(lateRenewalTimeoutMs, () => {
-          reject(new MetastoreError('request-timed-out'))
-        })
-        onAbort = () => reject(new MetastoreError('request-canceled'))
-        signal?.addEventListener('abort', onAbort, { once: true })
-      })
+      await waiter.promise
     } finally {
-      timer?.cancel()
+      timer.cancel()
       signal?.removeEventListener('abort', onAbort)
-      if (waiter !== undefined) this.#waiters.delete(waiter)
+      this.#waiters.delete(waiter)
     }
   }
 

@@ -82,13 +82,11 @@ export class PrefixSizes {
   }
 
   async #join(name: string, request: GetPrefixSizesRequest, options: CallOptions): Promise<Result> {
-    let scan = this.#scans.get(name)
-    if (scan === undefined) {
+    const scan = this.#scans.getOrInsertComputed(name, () => {
       const cancel = new CancelSource()
       const result = this.#scan(name, request, { client: options.client, signal: cancel })
-      scan = { result, cancel, waiters: 0 }
-      this.#scans.set(name, scan)
-    }
+      return { result, cancel, waiters: 0 }
+    })
     scan.waiters++
     try {
       return await abortable(scan.result, options.signal, readCanceledError)

@@ -96,8 +96,7 @@ export class Lanes {
   }
 
   #join(prefix: ByteString, user: User): Lane {
-    const lane = this.#lanes.get(prefix) ?? idleLane()
-    this.#lanes.set(prefix, lane)
+    const lane = this.#lanes.getOrInsertComputed(prefix, idleLane)
     lane.users.add(user)
     return lane
   }

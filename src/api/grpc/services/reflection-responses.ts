@@ -62,16 +62,14 @@ function filesOr(file: DescFile | undefined, what: string): ResponseBody {
 }
 
 function encode(file: DescFile): Buffer {
-  const known = encodedFiles.get(file)
-  if (known !== undefined) return known
-  const proto = clone(FileDescriptorProtoSchema, file.proto)
-  // Reflection has never sent JSON names, and they could change the field names that a client prints.
-  for (const field of proto.messageType.flatMap((message) => message.field)) {
-    clearField(field, FieldDescriptorProtoSchema.field.jsonName)
-  }
-  const bytes = Buffer.from(toBinary(FileDescriptorProtoSchema, proto))
-  encodedFiles.set(file, bytes)
-  return bytes
+  return encodedFiles.getOrInsertComputed(file, () => {
+    const proto = clone(FileDescriptorProtoSchema, file.proto)
+    // Reflection has never sent JSON names, and they could change the field names that a client prints.
+    for (const field of proto.messageType.flatMap((message) => message.field)) {
+      clearField(field, FieldDescriptorProtoSchema.field.jsonName)
+    }
+    return Buffer.from(toBinary(FileDescriptorProtoSchema, proto))
+  })
 }
 
 function notFound(what: string): ResponseBody {

@@ -124,7 +124,7 @@ class ObjectText {
   #isAnonymous = false
   #isAdmitted = false
   #isReleased = false
-  #wake = (): void => {}
+  #wakeUp: PromiseWithResolvers<void> | undefined
 
   constructor(options: JsonBodyOptions) {
     this.#options = options
@@ -172,14 +172,14 @@ class ObjectText {
 
   /** @throws BodyError if the client disconnects */
   async turn(source: Readable): Promise<void> {
-    const wake = () => this.#wake()
+    const wake = () => this.#wakeUp?.resolve()
     source.once('close', wake)
     // A body that was read to its end is destroyed too.
     const isLost = () => source.destroyed && !source.readableEnded
-    if (!isLost())
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
+    if (!isLost()) {
+      this.#wakeUp = Promise.withResolvers()
+      await this.#wakeUp.promise
+    }
     source.off('close', wake)
     if (isLost()) throw new BodyError('Canceled', 'client disconnected')
   }
@@ -203,7 +203,7 @@ class ObjectText {
     this.#parts = []
     this.#isReleased = true
     this.#body?.close()
-    this.#wake()
+    this.#wakeUp?.resolve()
   }
 
   get #heldBytes(): number {
@@ -214,7 +214,7 @@ class ObjectText {
     const { limits, sender } = this.#options
     this.#isAnonymous = limits.clientOf(sender) === undefined
     return limits.openBody(sender, {
-      onAdmitted: () => this.#wake(),
+      onAdmitted: () => this.#wakeUp?.resolve(),
       onDropped: ({ code, message }) => {
         const isStopped = code === statusNumbers.Unavailable
         this.#fail(new BodyError(isStopped ? 'Unavailable' : 'ResourceExhausted', message))

@@ -37,17 +37,16 @@ const fieldTables = new WeakMap<DescMessage, ReadonlyMap<string, DescField>>()
  * Returns a message's fields keyed by both proto and JSON name, such as `range_end` and `rangeEnd`.
  */
 export function fieldsByName(type: DescMessage): ReadonlyMap<string, DescField> {
-  let fields = fieldTables.get(type)
-  if (fields === undefined) {
-    fields = new Map(
-      type.fields.flatMap((field) => [
-        [field.name, field],
-        [field.jsonName, field],
-      ]),
-    )
-    fieldTables.set(type, fields)
-  }
-  return fields
+  return fieldTables.getOrInsertComputed(
+    type,
+    () =>
+      new Map(
+        type.fields.flatMap((field) => [
+          [field.name, field],
+          [field.jsonName, field],
+        ]),
+      ),
+  )
 }
 
 const quote = 0x22

@@ -32,9 +32,7 @@ export class WorkCounts {
   readonly #peers = new Map<bigint, PeerCounts>()
 
   peer(id: bigint): PeerCounts {
-    const known = this.#peers.get(id) ?? new PeerCounts()
-    this.#peers.set(id, known)
-    return known
+    return this.#peers.getOrInsertComputed(id, () => new PeerCounts())
   }
 
   get peers(): Iterable<readonly [bigint, PeerCounts]> {

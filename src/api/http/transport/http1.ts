@@ -83,9 +83,7 @@ export class Http1Server {
   }
 
   #peerOf(socket: Socket): SocketPeer {
-    const peer = this.#peers.get(socket) ?? new SocketPeer(socket)
-    this.#peers.set(socket, peer)
-    return peer
+    return this.#peers.getOrInsertComputed(socket, () => new SocketPeer(socket))
   }
 }
 

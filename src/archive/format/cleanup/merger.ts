@@ -132,7 +132,7 @@ export class Merger {
 
   #wait(id: SegmentId): void {
     const key = segmentKey(id)
-    if (!this.#waiting.has(key)) this.#waiting.set(key, { id, sinceMs: this.#options.nowMs() })
+    this.#waiting.getOrInsert(key, { id, sinceMs: this.#options.nowMs() })
   }
 
   async #baseIndexes(listing: Listing, timeline: string): Promise<readonly number[]> {

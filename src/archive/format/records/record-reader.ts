@@ -139,7 +139,7 @@ export class RecordReader {
         }
         return true
       })
-      for (const [id, cursor] of own) if (!cursors.has(id)) cursors.set(id, cursor)
+      for (const [id, cursor] of own) cursors.getOrInsert(id, cursor)
       if (hasManifest) break
     }
     return { cursors, lastMs }

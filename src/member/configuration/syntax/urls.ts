@@ -102,8 +102,7 @@ export function parseInitialMembers(text: string): readonly InitialMember[] | st
     const urls = parseUrls(part.slice(at + 1), parts.length === 1 ? hasHost : reachable)
     if (typeof urls === 'string') return urls
     const memberName = part.slice(0, at).trim()
-    const known = urlsByName.get(memberName) ?? []
-    urlsByName.set(memberName, known)
+    const known = urlsByName.getOrInsert(memberName, [])
     for (const url of urls) {
       if (seen.has(url.text)) return `initial cluster has duplicate url ${url.text}`
       seen.add(url.text)

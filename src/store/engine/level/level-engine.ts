@@ -98,7 +98,7 @@ export class LevelEngine implements Engine {
   #closing: Promise<void> | undefined
   #durableListener: (position: number) => void = () => {}
   #failureListener: (error: MetastoreError) => void = () => {}
-  #onLastViewClosed: () => void = () => {}
+  #lastViewClosed: PromiseWithResolvers<void> | undefined
 
   private constructor(
     database: LevelDatabase,
@@ -273,9 +273,8 @@ export class LevelEngine implements Engine {
   /** Closes the engine after its last view was closed. Do not use the engine after this call. */
   async closeAfterViews(): Promise<void> {
     if (this.#views.size > 0 && this.#closing === undefined) {
-      await new Promise<void>((resolve) => {
-        this.#onLastViewClosed = resolve
-      })
+      this.#lastViewClosed = Promise.withResolvers()
+      await this.#lastViewClosed.promise
     }
     await this.close()
   }
@@ -298,7 +297,7 @@ export class LevelEngine implements Engine {
 
   #viewClosed(view: LevelView): void {
     this.#views.delete(view)
-    if (this.#views.size === 0) this.#onLastViewClosed()
+    if (this.#views.size === 0) this.#lastViewClosed?.resolve()
   }
 
   #batchStarted(): OrderedMap {

@@ -7,10 +7,10 @@ export class SweptChanges {
 
   add(main: number, sub: number): void {
     const block = blockOf(main)
-    const revisions = this.blocks.get(block) ?? new Map<number, number[]>()
-    const subs = revisions.get(main) ?? []
-    subs.push(sub)
-    this.blocks.set(block, revisions.set(main, subs))
+    this.blocks
+      .getOrInsertComputed(block, () => new Map())
+      .getOrInsert(main, [])
+      .push(sub)
   }
 }
 

@@ -9,8 +9,7 @@ export class GroupsByTopic<Value> {
   }
 
   set(id: bigint, value: Value): void {
-    const groups = this.#topics.get(topicIdOf(id)) ?? new Map<bigint, Value>()
-    this.#topics.set(topicIdOf(id), groups.set(id, value))
+    this.#topics.getOrInsertComputed(topicIdOf(id), () => new Map()).set(id, value)
   }
 
   delete(id: bigint): void {

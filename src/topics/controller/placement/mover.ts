@@ -134,9 +134,7 @@ export class Mover {
     const { clock, ask } = this.#options
     const started = { topicId: topic.id, revision: topic.modRevision }
     const wait = async (limited: CancelSignal) => void (await ask(broker, { started }, limited))
-    const start = starts.get(broker) ?? within(clock, startTimeoutMs, signal, wait)
-    starts.set(broker, start)
-    return start
+    return starts.getOrInsertComputed(broker, () => within(clock, startTimeoutMs, signal, wait))
   }
 
   #failed({ signal }: Attempt, error: unknown): void {

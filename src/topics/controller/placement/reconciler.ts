@@ -399,8 +399,9 @@ export class Reconciler {
     const { metadata, store } = this.#options
     const topicId = topicIdOf(id)
     if (this.#unconfirmed.has(id) && !metadata.deletions.has(topicId)) {
-      const lookup = lookups.get(topicId) ?? wasTopicCreated(store, topicId, this.#closing)
-      lookups.set(topicId, lookup)
+      const lookup = lookups.getOrInsertComputed(topicId, () =>
+        wasTopicCreated(store, topicId, this.#closing),
+      )
       if (!(await lookup)) return 'unexplained'
     }
     if (metadata.topicWithId(topicId) === undefined) return 'deleted'

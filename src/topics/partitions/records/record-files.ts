@@ -313,8 +313,7 @@ export class RecordFiles implements RecordStore {
   }
 
   #marksOf(file: number): Mark[] {
-    const marks = this.#marks.get(file) ?? []
-    this.#marks.set(file, marks)
+    const marks = this.#marks.getOrInsert(file, [])
     const [oldest] = this.#marks.keys()
     if (this.#marks.size > maxMarkedFiles && oldest !== undefined) this.#marks.delete(oldest)
     return marks

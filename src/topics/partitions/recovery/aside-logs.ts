@@ -40,8 +40,9 @@ export class AsideLogs {
   async logOf(id: bigint): Promise<GroupLog | undefined> {
     const number = this.#inventory.markOf(id)?.asideLog ?? 0
     if (!this.#numbers.has(number)) return undefined
-    const reading = this.#read.get(number) ?? readAsideLog(this.#fileSystem, this.#folder, number)
-    this.#read.set(number, reading)
+    const reading = this.#read.getOrInsertComputed(number, () =>
+      readAsideLog(this.#fileSystem, this.#folder, number),
+    )
     try {
       return (await reading).get(id)
     } catch (error) {

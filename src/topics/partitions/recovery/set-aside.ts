@@ -55,11 +55,7 @@ export async function readAsideLog(
   number: number,
 ): Promise<Map<bigint, GroupLog>> {
   const groups = new Map<bigint, GroupLog>()
-  const groupOf = (id: bigint) => {
-    const group = groups.get(id) ?? new GroupLog()
-    groups.set(id, group)
-    return group
-  }
+  const groupOf = (id: bigint) => groups.getOrInsertComputed(id, () => new GroupLog())
   for (const name of await namesIn(fileSystem, folder)) {
     if (asideNumberOf(name) !== number) continue
     for (const payload of intactFramesIn(await readDamagedFile(fileSystem, join(folder, name)))) {
