@@ -1,4 +1,5 @@
 import { abortable } from '../base/async/cancel-signal.js'
+import { throwFirstFailure } from '../base/errors/cleanup.js'
 import { hasCode } from '../base/errors/errors.js'
 import { withDeadline } from '../base/time/clock.js'
 import { ProblemSources } from '../domain/problems/problem-sources.js'
@@ -17,7 +18,7 @@ import { type OpenedData, openData } from './open/open-data.js'
 import type { PeerHost } from './peers/peer-host.js'
 import { programStoreOf } from './serve/serve-clients.js'
 import { startServing } from './serve/start-serving.js'
-import { CleanupStack, FatalErrorReporter, type Startup } from './startup.js'
+import { FatalErrorReporter, type Startup } from './startup.js'
 
 /** Whether {@link Member.run} starts another member after a running one has failed with `error`. */
 export function mayRejoinAfter(error: unknown, { autoReplace }: MemberConfiguration): boolean {
@@ -46,7 +47,8 @@ export class Member {
   readonly callStarter: ClientListener['callStarter']
   readonly #peers: PeerHost
   readonly #host: ClientListener
-  readonly #cleanup: CleanupStack
+  readonly #cleanup: AsyncDisposableStack
+  #closing: Promise<void> | undefined
 
   private constructor(data: OpenedData, host: ClientListener) {
     const { store, peers, cleanup } = data
@@ -116,7 +118,7 @@ export class Member {
     onDecided: () => void,
   ): Promise<Member> {
     const { configuration, environment } = context
-    const cleanup = new CleanupStack()
+    const cleanup = new AsyncDisposableStack()
     const fatalErrors = new FatalErrorReporter(environment.onFatal)
     let startError: unknown
     try {
@@ -155,9 +157,12 @@ export class Member {
       return new Member(data, host)
     } catch (error) {
       startError = error
-      await cleanup.close().catch((closeError: unknown) => {
-        environment.logger.error('failed to shut down cleanly', { error: closeError })
-      })
+      await cleanup
+        .disposeAsync()
+        .catch(throwFirstFailure)
+        .catch((closeError: unknown) => {
+          environment.logger.error('failed to shut down cleanly', { error: closeError })
+        })
       throw fatalErrors.first ?? error
     }
   }
@@ -172,7 +177,9 @@ export class Member {
    * store, peer connections and data directory, in that order. Idempotent.
    */
   close(): Promise<void> {
-    return this.#cleanup.close()
+    // A second `disposeAsync()` would resolve at once, without waiting for the first.
+    this.#closing ??= this.#cleanup.disposeAsync().catch(throwFirstFailure)
+    return this.#closing
   }
 
   /**

@@ -14,7 +14,8 @@ import type { MemberEnvironment, MemberTls, WaitingListener } from './environmen
 export interface Startup {
   readonly configuration: MemberConfiguration
   readonly environment: MemberEnvironment
-  readonly cleanup: CleanupStack
+  /** Defer only while the start is under way, because a stack that is being disposed throws. */
+  readonly cleanup: AsyncDisposableStack
   readonly fatalErrors: FatalErrorReporter
   readonly clientPorts: ClientPorts
   readonly markers: Markers
@@ -85,39 +86,6 @@ export function hasOnlyCopy({ kind, term }: Start): boolean {
  */
 export function mayBeForced(kind: Start['kind']): boolean {
   return kind === 'force' || kind === 'migrate' || kind === 'restart'
-}
-
-type Cleanup = () => Promise<void> | void
-
-/**
- * Runs cleanup steps in reverse order. If a step fails, the rest still run, and the first error is
- * thrown.
- */
-export class CleanupStack {
-  readonly #cleanups: Cleanup[] = []
-  #closing: Promise<void> | undefined
-
-  defer(cleanup: Cleanup): void {
-    this.#cleanups.push(cleanup)
-  }
-
-  /** Idempotent. */
-  close(): Promise<void> {
-    this.#closing ??= this.#runAll()
-    return this.#closing
-  }
-
-  async #runAll(): Promise<void> {
-    const errors: unknown[] = []
-    for (const cleanup of this.#cleanups.splice(0).reverse()) {
-      try {
-        await cleanup()
-      } catch (error) {
-        errors.push(error)
-      }
-    }
-    if (errors.length > 0) throw errors[0]
-  }
 }
 
 /**

@@ -1,5 +1,10 @@
 import { dirname } from 'node:path'
-import type { DiskSpace, FileHandle, FileSystem } from '../../src/base/disk/file-system.js'
+import {
+  closeQuietly,
+  type DiskSpace,
+  type FileHandle,
+  type FileSystem,
+} from '../../src/base/disk/file-system.js'
 import type { Random } from '../../src/base/random.js'
 import type { Clock } from '../../src/base/time/clock.js'
 import { SimulatedFile } from './simulated-file.js'
@@ -294,6 +299,7 @@ export class SimulatedDisk implements FileSystem {
         file.truncate(length)
       },
       close: async () => {},
+      [Symbol.asyncDispose]: closeQuietly,
     }
   }
 

@@ -4,7 +4,6 @@ import { systemFileSystem } from '../../src/base/disk/file-system.js'
 import { silentLogger } from '../../src/base/logging/logger.js'
 import { ArchiveMemory } from '../../src/extras/backup/archive-memory.js'
 import { resolveConfiguration } from '../../src/member/configuration/index.js'
-import { CleanupStack } from '../../src/member/startup.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 
 const fixture = `${import.meta.dirname}/fixtures/archive-memory-1.json`
@@ -18,7 +17,7 @@ async function load(dataDirectory: string): Promise<ArchiveMemory> {
     },
     environment: { disk: { fileSystem: systemFileSystem }, logger: silentLogger },
     backupTarget: { locate: () => 's3://simulation/archive' },
-    cleanup: new CleanupStack(),
+    cleanup: new AsyncDisposableStack(),
   })
   await memory.load()
   return memory

@@ -1,4 +1,4 @@
-import type { FileHandle } from '../../base/disk/file-system.js'
+import { closeQuietly, type FileHandle } from '../../base/disk/file-system.js'
 import { crc32 } from '../../base/encoding/crc32.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Target, TargetOptions } from './target.js'
@@ -73,6 +73,8 @@ export class ObjectFile implements FileHandle {
   }
 
   async close(): Promise<void> {}
+
+  readonly [Symbol.asyncDispose] = closeQuietly
 
   readonly write = rejectWrite
   readonly writeSynced = rejectWrite

@@ -1,6 +1,7 @@
 import { basename, dirname } from 'node:path'
 import { FairBudget } from '../../base/budgets/fair-budget.js'
 import {
+  closeQuietly,
   type DiskSpace,
   type FileHandle,
   type FileSystem,
@@ -95,6 +96,7 @@ export function backupFiles(
       truncate: (length) => inTurn(() => file.truncate(length)),
       sync: () => inTurn(() => file.sync()),
       close: () => inTurn(() => file.close()),
+      [Symbol.asyncDispose]: closeQuietly,
     }
   }
 

@@ -76,8 +76,7 @@ export class RecordCheck {
   /** @param stampMs is that of a segment, and undefined for a manifest */
   note(id: RecordRunId, stampMs?: number): void {
     const folder = recordRunFolder(id)
-    const known = this.#runs.get(folder) ?? { id, stamps: [] }
-    this.#runs.set(folder, known)
+    const known = this.#runs.getOrInsert(folder, { id, stamps: [] })
     if (stampMs !== undefined) known.stamps.push(stampMs)
   }
 

@@ -59,6 +59,16 @@ export interface FileHandle {
   sync(): Promise<void>
   /** Idempotent. */
   close(): Promise<void>
+  /** Always {@link closeQuietly}. After a write that is not synced, call {@link close} instead. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/**
+ * Disposes of a file. A failure to close it loses nothing that was read or synced, and is ignored
+ * so that it cannot hide an earlier failure in a `SuppressedError`.
+ */
+export function closeQuietly(this: Pick<FileHandle, 'close'>): Promise<void> {
+  return this.close().catch(() => {})
 }
 
 /** Like {@link FileSystem.space}, but a disk that cannot be measured counts as unlimited. */
@@ -72,12 +82,8 @@ export async function readingFile<T>(
   path: string,
   read: (file: FileHandle) => Promise<T>,
 ): Promise<T> {
-  const file = await fileSystem.open(path, 'read')
-  try {
-    return await read(file)
-  } finally {
-    await file.close()
-  }
+  await using file = await fileSystem.open(path, 'read')
+  return await read(file)
 }
 
 export function readWholeFile(fileSystem: FileSystem, path: string): Promise<Buffer> {
@@ -102,13 +108,9 @@ export async function stageFile(
 ): Promise<string> {
   const staged = `${path}.new`
   await fileSystem.remove(staged)
-  const file = await fileSystem.open(staged, 'create')
-  try {
-    await file.write(contents, 0)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
+  await using file = await fileSystem.open(staged, 'create')
+  await file.write(contents, 0)
+  await file.sync()
   return staged
 }
 
@@ -228,6 +230,8 @@ class SystemFileHandle implements FileHandle {
     this.#closing ??= this.#closeBoth()
     return this.#closing
   }
+
+  readonly [Symbol.asyncDispose] = closeQuietly
 
   async #openAndWriteSynced(bytes: Uint8Array, position: number): Promise<void> {
     this.#opening ??= this.#openSynced()

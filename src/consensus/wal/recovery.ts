@@ -149,22 +149,18 @@ export async function replaySegments(
   let tornTail: TornTail | undefined
   let lastFrame: Buffer | undefined
   for (const [position, segment] of segments.entries()) {
-    const handle = await fileSystem.open(segment.path, 'read')
-    try {
-      const reader = new SegmentReader(segment, handle, readPayload)
-      const next = segments[position + 1]
-      if (next === undefined) ({ end, tornTail, lastFrame } = await reader.readLast())
-      else await reader.readTo(next.header.previousEnd)
-    } finally {
-      await handle.close()
-    }
+    await using handle = await fileSystem.open(segment.path, 'read')
+    const reader = new SegmentReader(segment, handle, readPayload)
+    const next = segments[position + 1]
+    if (next === undefined) ({ end, tornTail, lastFrame } = await reader.readLast())
+    else await reader.readTo(next.header.previousEnd)
   }
   return { segments, end, tornTail, lastFrame }
 }
 
 /** @throws MetastoreError `log-corrupt` if the header or the file's size is wrong */
 export async function readSegmentHeader(fileSystem: FileSystem, path: string): Promise<WalSegment> {
-  const handle = await fileSystem.open(path, 'read')
+  await using handle = await fileSystem.open(path, 'read')
   try {
     const fileBytes = await handle.size()
     const start = await handle.read(headerUnitBytes, 0)
@@ -179,8 +175,6 @@ export async function readSegmentHeader(fileSystem: FileSystem, path: string): P
     return { path, header, headerBytes }
   } catch (error) {
     throw withLocation(error, path, 0, 'segment header checksum mismatch')
-  } finally {
-    await handle.close()
   }
 }
 

@@ -1,5 +1,6 @@
 import { posix } from 'node:path'
 import {
+  closeQuietly,
   type DiskSpace,
   type FileHandle,
   type FileSystem,
@@ -110,6 +111,8 @@ class MemoryFile implements FileHandle {
   async sync(): Promise<void> {}
 
   async close(): Promise<void> {}
+
+  readonly [Symbol.asyncDispose] = closeQuietly
 }
 
 function failed(code: string, path: string): Error {

@@ -2,6 +2,7 @@ import { WorkCounts } from '../../api/http/index.js'
 import { isTargetUnavailable } from '../../archive/target/index.js'
 import { lazy } from '../../base/async/lazy.js'
 import type { CopyOrigin } from '../../base/disk/set-aside.js'
+import { withCleanup } from '../../base/errors/cleanup.js'
 import { messageOf } from '../../base/errors/errors.js'
 import { pause } from '../../base/time/clock.js'
 import { SeedOffer } from '../../wire/index.js'
@@ -12,7 +13,6 @@ import type { MemberTls } from '../environment.js'
 import type { EtcdSource } from '../etcd/etcd-source.js'
 import { logWait, reportIfSlow } from '../start-waits.js'
 import {
-  CleanupStack,
   type ConfirmSeed,
   type ConnectedStartup,
   hasOnlyCopy,
@@ -95,16 +95,13 @@ async function untilInstalled(
   const { clock, logger, signal } = given.environment
   for (; ; await pause(clock, archiveIntervalMs, signal)) {
     signal?.throwIfAborted()
-    const attempt = new CleanupStack()
     try {
-      return await decideAndInstall(given, failure, attempt)
+      return await withCleanup((attempt) => decideAndInstall(given, failure, attempt))
     } catch (error) {
       signal?.throwIfAborted()
       if (!isTargetUnavailable(error)) throw error
       if (error.code === 'backup-key') logWait(logger, awaitKey(error).reason, { error })
       else logWait(logger, 'cannot reach the backup to restore; retrying', { error })
-    } finally {
-      await attempt.close()
     }
   }
 }
@@ -112,7 +109,7 @@ async function untilInstalled(
 async function decideAndInstall(
   { extras, install, openTls, waiting, ...given }: UndecidedStartup,
   failure: Error | undefined,
-  attempt: CleanupStack,
+  attempt: AsyncDisposableStack,
 ): Promise<IdentifiedStartup> {
   const { markers, cleanup, environment } = given
   const location = directoryOf(given)

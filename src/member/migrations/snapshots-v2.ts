@@ -44,32 +44,24 @@ export async function stageSnapshots(
 
 /** Reads the whole file, which also verifies its checksums. */
 async function readMeta(path: string, context: MigrationContext): Promise<Buffer | undefined> {
-  const reader = await SnapshotReader.open(context.fileSystem, path)
-  try {
-    let meta: Buffer | undefined
-    for await (const chunk of reader.source.chunks) {
-      context.advance(0)
-      meta ??= decodeRows(chunk).find(({ key }) => key === metaRow)?.value
-    }
-    return meta
-  } finally {
-    await reader.close()
+  await using reader = await SnapshotReader.open(context.fileSystem, path)
+  let meta: Buffer | undefined
+  for await (const chunk of reader.source.chunks) {
+    context.advance(0)
+    meta ??= decodeRows(chunk).find(({ key }) => key === metaRow)?.value
   }
+  return meta
 }
 
 async function convertSnapshot(path: string, context: MigrationContext): Promise<void> {
   const { fileSystem, stagingFolder: directory } = context
-  const reader = await SnapshotReader.open(fileSystem, path)
-  try {
-    const { groupId, memberId, fromPeer, ...metadata } = reader.header
-    const store = await SnapshotStore.open({ fileSystem, directory, groupId, memberId })
-    const chunks = convertChunks(reader.source.chunks, context)
-    // Preserve the `fromPeer` flag so that the next start can complete an interrupted install.
-    if (fromPeer) await (await store.stage(metadata, chunks)).publish()
-    else await store.save({ ...metadata, chunks, close: () => {} }, metadata)
-  } finally {
-    await reader.close()
-  }
+  await using reader = await SnapshotReader.open(fileSystem, path)
+  const { groupId, memberId, fromPeer, ...metadata } = reader.header
+  const store = await SnapshotStore.open({ fileSystem, directory, groupId, memberId })
+  const chunks = convertChunks(reader.source.chunks, context)
+  // Preserve the `fromPeer` flag so that the next start can complete an interrupted install.
+  if (fromPeer) await (await store.stage(metadata, chunks)).publish()
+  else await store.save({ ...metadata, chunks, close: () => {} }, metadata)
 }
 
 async function* convertChunks(

@@ -42,16 +42,12 @@ export async function readSegment(fileSystem: FileSystem, path: string): Promise
 }
 
 async function readHeaderBytes(fileSystem: FileSystem, path: string): Promise<Buffer> {
-  const handle = await fileSystem.open(path, 'read')
-  try {
-    const start = await handle.read(headerBlockBytes, 0)
-    if (start.length < headerBlockBytes) return start
-    const length = start.readUInt32LE(headerLengthAt)
-    const isLonger = length > start.length && length <= (await handle.size())
-    return isLonger ? await handle.read(length, 0) : start
-  } finally {
-    await handle.close()
-  }
+  await using handle = await fileSystem.open(path, 'read')
+  const start = await handle.read(headerBlockBytes, 0)
+  if (start.length < headerBlockBytes) return start
+  const length = start.readUInt32LE(headerLengthAt)
+  const isLonger = length > start.length && length <= (await handle.size())
+  return isLonger ? await handle.read(length, 0) : start
 }
 
 function isFormat1Header(bytes: Buffer): boolean {

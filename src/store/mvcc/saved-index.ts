@@ -143,31 +143,27 @@ class IndexFiles {
     pause: Pause,
     shouldContinue: () => boolean,
   ): Promise<Buffer | undefined> {
-    const file = await this.#fileSystem.open(this.#path(revision), 'create')
-    try {
-      const length = Buffer.alloc(lengthBytes)
-      let bytes = 0
-      let synced = 0
-      let checksum = 0
-      for (const piece of pieces) {
-        length.writeUInt32LE(piece.length)
-        await file.write(length, bytes)
-        await file.write(piece, bytes + lengthBytes)
-        bytes += lengthBytes + piece.length
-        checksum = crc32(piece, crc32(length, checksum))
-        if (bytes - synced >= unsyncedBytes) {
-          await file.sync()
-          synced = bytes
-        }
-        await pause()
-        if (!shouldContinue()) return undefined
+    await using file = await this.#fileSystem.open(this.#path(revision), 'create')
+    const length = Buffer.alloc(lengthBytes)
+    let bytes = 0
+    let synced = 0
+    let checksum = 0
+    for (const piece of pieces) {
+      length.writeUInt32LE(piece.length)
+      await file.write(length, bytes)
+      await file.write(piece, bytes + lengthBytes)
+      bytes += lengthBytes + piece.length
+      checksum = crc32(piece, crc32(length, checksum))
+      if (bytes - synced >= unsyncedBytes) {
+        await file.sync()
+        synced = bytes
       }
-      await file.sync()
-      await this.#fileSystem.syncDirectory(this.#directory)
-      return encodeDescription({ revision, bytes, checksum })
-    } finally {
-      await file.close()
+      await pause()
+      if (!shouldContinue()) return undefined
     }
+    await file.sync()
+    await this.#fileSystem.syncDirectory(this.#directory)
+    return encodeDescription({ revision, bytes, checksum })
   }
 
   /**
@@ -176,12 +172,8 @@ class IndexFiles {
   async read(row: Buffer): Promise<Uint8Array[] | undefined> {
     const description = decodeDescription(row)
     try {
-      const file = await this.#fileSystem.open(this.#path(description.revision), 'read')
-      try {
-        return await readPieces(file, description)
-      } finally {
-        await file.close()
-      }
+      await using file = await this.#fileSystem.open(this.#path(description.revision), 'read')
+      return await readPieces(file, description)
     } catch {
       // The index can be rebuilt from the rows.
       return undefined

@@ -1,6 +1,7 @@
 import { Metadata } from '@grpc/grpc-js'
 import { vi } from 'vitest'
 import {
+  closeQuietly,
   type FileHandle,
   type FileSystem,
   systemFileSystem,
@@ -239,6 +240,7 @@ function withSyncs(files: FileSystem, wait: () => Promise<void>): FileSystem {
       truncate: (length) => file.truncate(length),
       sync: () => wait().then(() => file.sync()),
       close: () => file.close(),
+      [Symbol.asyncDispose]: closeQuietly,
     }
   }
   return {

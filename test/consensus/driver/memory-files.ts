@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import {
+  closeQuietly,
   type DiskSpace,
   type FileHandle,
   type FileSystem,
@@ -114,6 +115,7 @@ export class MemoryFiles implements FileSystem {
         file.bytes = file.bytes.subarray(0, length)
       },
       close: async () => {},
+      [Symbol.asyncDispose]: closeQuietly,
     }
   }
 

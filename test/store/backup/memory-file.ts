@@ -1,4 +1,4 @@
-import type { FileHandle } from '../../../src/base/disk/file-system.js'
+import { closeQuietly, type FileHandle } from '../../../src/base/disk/file-system.js'
 
 /** A read-only in-memory file. */
 export function memoryFile(content: Buffer): FileHandle {
@@ -7,6 +7,7 @@ export function memoryFile(content: Buffer): FileHandle {
     read: async (length, position) => content.subarray(position, position + length),
     size: async () => content.length,
     close: async () => {},
+    [Symbol.asyncDispose]: closeQuietly,
     write: refuse,
     writeSynced: refuse,
     truncate: refuse,

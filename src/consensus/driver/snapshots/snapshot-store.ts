@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { Mutex } from '../../../base/async/mutex.js'
 import { IncompleteDirectory } from '../../../base/disk/directory-errors.js'
-import type { FileHandle, FileSystem } from '../../../base/disk/file-system.js'
+import { closeQuietly, type FileHandle, type FileSystem } from '../../../base/disk/file-system.js'
 import { crc32c } from '../../../base/encoding/crc32c.js'
 import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { currentFormat } from '../../../base/formats.js'
@@ -183,18 +183,14 @@ export class SnapshotStore {
     restore: (source: SnapshotSource) => Promise<void>,
   ): Promise<LoadedSnapshot> {
     const { fileSystem, groupId, memberId } = this.#options
-    const reader = await SnapshotReader.open(fileSystem, path)
-    try {
-      const { header } = reader
-      if (header.groupId !== groupId || header.memberId !== memberId) {
-        throw new IncompleteDirectory(`${path} belongs to another member or group`)
-      }
-      await restore(reader.source)
-      const { index, term, configuration, fromPeer } = header
-      return { metadata: { index, term, configuration }, fromPeer, sizeBytes: reader.sizeBytes }
-    } finally {
-      await reader.close()
+    await using reader = await SnapshotReader.open(fileSystem, path)
+    const { header } = reader
+    if (header.groupId !== groupId || header.memberId !== memberId) {
+      throw new IncompleteDirectory(`${path} belongs to another member or group`)
     }
+    await restore(reader.source)
+    const { index, term, configuration, fromPeer } = header
+    return { metadata: { index, term, configuration }, fromPeer, sizeBytes: reader.sizeBytes }
   }
 
   async #write(
@@ -202,25 +198,21 @@ export class SnapshotStore {
     chunks: AsyncIterable<Buffer>,
     header: SnapshotHeader,
   ): Promise<number> {
-    const handle = await this.#options.fileSystem.open(path, 'create')
-    try {
-      const file = new SequentialFile(handle)
-      const bytes = encodeSnapshotHeader(header)
-      const { header: frame, checksum } = frameHeader(bytes, 0)
-      await file.write(frame)
-      await file.write(bytes)
-      const chain = new ChecksumChain(checksum)
-      for await (const chunk of chunks) {
-        invariant(chunk.length > 0 && chunk.length <= maxChunkBytes, 'a chunk has a valid size')
-        await file.write(chain.header(chunk))
-        await file.write(chunk)
-      }
-      await file.write(chain.end())
-      await handle.sync()
-      return file.position
-    } finally {
-      await handle.close()
+    await using handle = await this.#options.fileSystem.open(path, 'create')
+    const file = new SequentialFile(handle)
+    const bytes = encodeSnapshotHeader(header)
+    const { header: frame, checksum } = frameHeader(bytes, 0)
+    await file.write(frame)
+    await file.write(bytes)
+    const chain = new ChecksumChain(checksum)
+    for await (const chunk of chunks) {
+      invariant(chunk.length > 0 && chunk.length <= maxChunkBytes, 'a chunk has a valid size')
+      await file.write(chain.header(chunk))
+      await file.write(chunk)
     }
+    await file.write(chain.end())
+    await handle.sync()
+    return file.position
   }
 
   async #removeOld(): Promise<void> {
@@ -302,6 +294,8 @@ export class SnapshotReader {
   close(): Promise<void> {
     return this.#handle.close()
   }
+
+  readonly [Symbol.asyncDispose] = closeQuietly
 
   async #readHeader(): Promise<void> {
     const bytes = await this.#frame((whole) => {

@@ -65,14 +65,10 @@ export async function withSnapshot<T>(
   work: (snapshot: EtcdSnapshot) => Promise<T>,
   files: Pick<FileSystem, 'open'>,
 ): Promise<T> {
-  const file = await files.open(path, 'read').catch((error: unknown) => {
+  await using file = await files.open(path, 'read').catch((error: unknown) => {
     throw error instanceof MetastoreError ? error : configurationError(messageOf(error), error)
   })
-  try {
-    return await work(await EtcdSnapshot.open(file).catch(nameFile(path)))
-  } finally {
-    await file.close()
-  }
+  return await work(await EtcdSnapshot.open(file).catch(nameFile(path)))
 }
 
 /** Adds the file name to the error for a corrupt or unreadable snapshot. */

@@ -136,8 +136,6 @@ export class ForkSources {
   }
 
   #source(name: string): Source {
-    const source = this.#sources.get(name) ?? { dueMs: 0 }
-    this.#sources.set(name, source)
-    return source
+    return this.#sources.getOrInsert(name, { dueMs: 0 })
   }
 }

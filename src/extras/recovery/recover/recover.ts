@@ -7,7 +7,6 @@ import type { FileSystem } from '../../../base/disk/file-system.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { MemberConfiguration } from '../../../member/configuration/index.js'
 import { locationOf } from '../../../member/data-directory/location.js'
-import { CleanupStack } from '../../../member/startup.js'
 import { carryOut, finishInterrupted, type Prepared } from './actions.js'
 import { checkStart, type StartCheck } from './check-start.js'
 import { ownOffer } from './copies.js'
@@ -63,7 +62,7 @@ export async function recover(
 ): Promise<Recovery> {
   const { clock, disk, random, openBackupTarget = openTarget } = environment
   const { from, to: point = { kind: 'latest' }, timeline } = request
-  const cleanup = new CleanupStack()
+  using cleanup = new DisposableStack()
   const open = async (url: string, keyFile: string | undefined) => {
     const target = await openBackupTarget(url, {
       files: disk.fileSystem,
@@ -72,56 +71,51 @@ export async function recover(
       keyFile,
       mustExist: true,
     })
-    cleanup.defer(() => target.close())
-    return target
+    return cleanup.adopt(target, () => target.close())
   }
-  try {
-    const { backups } = configuration
-    const configured = backups && (await open(backups.directory, backups.keyFile))
-    const isUrl = typeof from === 'object' && 'url' in from
-    let source: Run['source']
-    if (isUrl || point.kind !== 'latest' || timeline !== undefined) {
-      const target = isUrl
-        ? await open(from.url, from.keyFile)
-        : (from ?? 'backup') === 'backup' && configured
-      if (!target)
-        throw configurationError(
-          'recover: --to and --timeline need a continuous backup; name one with --from',
-        )
-      source = { kind: 'backup', target, point, timeline }
-    } else if (typeof from === 'object') {
-      source = {
-        kind: 'snapshot',
-        path: from.file,
-        files: from.files ?? disk.fileSystem,
-        keyFile: from.keyFile,
-      }
+  const { backups } = configuration
+  const configured = backups && (await open(backups.directory, backups.keyFile))
+  const isUrl = typeof from === 'object' && 'url' in from
+  let source: Run['source']
+  if (isUrl || point.kind !== 'latest' || timeline !== undefined) {
+    const target = isUrl
+      ? await open(from.url, from.keyFile)
+      : (from ?? 'backup') === 'backup' && configured
+    if (!target)
+      throw configurationError(
+        'recover: --to and --timeline need a continuous backup; name one with --from',
+      )
+    source = { kind: 'backup', target, point, timeline }
+  } else if (typeof from === 'object') {
+    source = {
+      kind: 'snapshot',
+      path: from.file,
+      files: from.files ?? disk.fileSystem,
+      keyFile: from.keyFile,
     }
-    const run: Run = {
-      configuration,
-      environment,
-      configured,
-      source,
-      command: request.command ?? 'metastore recover',
-      from: source?.kind ?? (typeof from === 'string' ? from : undefined),
-      onProgress: request.onProgress,
-      register: new Register(configured, environment),
-      openTls: lazy(async () =>
-        configuration.peerTls
-          ? environment.network.openTls(configuration, environment.logger)
-          : { clients: undefined, peers: undefined },
-      ),
-    }
-    await finishInterrupted(locationOf(configuration, disk))
-    const recovery = await lookAndAct(run, request)
-    const { isDone, plan } = recovery
-    if (!isDone && (plan.action !== 'nothing' || plan.start !== 'seed')) return recovery
-    const { startKeyFile } = request
-    const own = backups && startKeyFile ? await open(backups.directory, startKeyFile) : configured
-    return { ...recovery, start: await checkStart({ ...run, configured: own }) }
-  } finally {
-    await cleanup.close()
   }
+  const run: Run = {
+    configuration,
+    environment,
+    configured,
+    source,
+    command: request.command ?? 'metastore recover',
+    from: source?.kind ?? (typeof from === 'string' ? from : undefined),
+    onProgress: request.onProgress,
+    register: new Register(configured, environment),
+    openTls: lazy(async () =>
+      configuration.peerTls
+        ? environment.network.openTls(configuration, environment.logger)
+        : { clients: undefined, peers: undefined },
+    ),
+  }
+  await finishInterrupted(locationOf(configuration, disk))
+  const recovery = await lookAndAct(run, request)
+  const { isDone, plan } = recovery
+  if (!isDone && (plan.action !== 'nothing' || plan.start !== 'seed')) return recovery
+  const { startKeyFile } = request
+  const own = backups && startKeyFile ? await open(backups.directory, startKeyFile) : configured
+  return { ...recovery, start: await checkStart({ ...run, configured: own }) }
 }
 
 async function lookAndAct(run: Run, request: RecoveryRequest): Promise<Recovery> {

@@ -2,6 +2,7 @@
 
 import { abortable, toAbortSignal } from '../../../base/async/cancel-signal.js'
 import { lazy } from '../../../base/async/lazy.js'
+import { withCleanup } from '../../../base/errors/cleanup.js'
 import { invariant } from '../../../base/errors/errors.js'
 import { pause, withDeadline } from '../../../base/time/clock.js'
 import type { DirectoryLocation } from '../../../member/data-directory/location.js'
@@ -19,7 +20,7 @@ import { awaitResponses } from '../../../member/decide/start-plan.js'
 import type { Waiting } from '../../../member/decide/waiting.js'
 import { RecoveryChanged, recoverAgainError } from '../../../member/errors.js'
 import { recoverCommand } from '../../../member/recover-command.js'
-import { CleanupStack, type ConfirmSeed, type ConnectedStartup } from '../../../member/startup.js'
+import type { ConfirmSeed, ConnectedStartup } from '../../../member/startup.js'
 import { describeWaiting, machineOf, offerOf } from '../ancestry/offers.js'
 import { carryOut, finishInterrupted, whileLocked } from './actions.js'
 import { ownOffer, withStoppedPeers } from './copies.js'
@@ -52,15 +53,14 @@ export async function resumeRecovery(
   const { record } = await RecoveryFile.open(location)
   if (record?.kind !== 'join' && !isUnstartedSeed(record)) return undefined
   if (!record.isReady) throw recoverAgainError(startup.configuration, 'a recovery was interrupted')
-  const cleanup = new CleanupStack()
-  return awaitTurn(startup, location, waiting, cleanup).finally(() => cleanup.close())
+  return withCleanup((cleanup) => awaitTurn(startup, location, waiting, cleanup))
 }
 
 async function awaitTurn(
   startup: ConnectedStartup,
   location: DirectoryLocation,
   waiting: Waiting,
-  cleanup: CleanupStack,
+  cleanup: AsyncDisposableStack,
 ): Promise<ConfirmSeed | undefined> {
   const { configuration, environment } = startup
   const { clock, random, signal, logger } = environment

@@ -164,15 +164,11 @@ export class Inventory {
       journalBytes: journalBytes + (changes?.length ?? 0),
       journalChecksum: changes === undefined ? journalChecksum : crc32(changes, journalChecksum),
     }
-    const file = await this.#fileSystem.open(this.path, 'read-write').catch(unlessMissing)
+    await using file = await this.#fileSystem.open(this.path, 'read-write').catch(unlessMissing)
     if (file === undefined) return this.#replace()
-    try {
-      if (changes !== undefined) await file.write(changes, journalStart + journalBytes)
-      await file.write(encodeSlot(slot), (slot.update % 2) * slotBytes)
-      await file.sync()
-    } finally {
-      await file.close()
-    }
+    if (changes !== undefined) await file.write(changes, journalStart + journalBytes)
+    await file.write(encodeSlot(slot), (slot.update % 2) * slotBytes)
+    await file.sync()
     this.#written = slot
   }
 }

@@ -28,16 +28,12 @@ export async function repairRecordFile(path: string, options: RepairOptions): Pr
   if (first === undefined || !(await fileSystem.exists(path))) return false
   const later = filesAmong(await fileSystem.list(dirname(path))).filter((file) => file > first)
   const end = later.reduce((one, other) => Math.min(one, other), options.endOffset)
-  const handle = await fileSystem.open(path, 'read-write')
-  try {
-    const size = await overwriteUnreadable(handle, first, end, options.fetch)
-    // Reads fail on stray bytes in a full file. The last file may be growing, and has a known size.
-    if (size !== undefined && end < options.endOffset) await handle.truncate(size)
-    await handle.sync()
-    return size !== undefined
-  } finally {
-    await handle.close()
-  }
+  await using handle = await fileSystem.open(path, 'read-write')
+  const size = await overwriteUnreadable(handle, first, end, options.fetch)
+  // Reads fail on stray bytes in a full file. The last file may be growing, and has a known size.
+  if (size !== undefined && end < options.endOffset) await handle.truncate(size)
+  await handle.sync()
+  return size !== undefined
 }
 
 /** Returns the position after the last batch, or undefined if one is not available. */

@@ -54,7 +54,7 @@ test('neither parsed keys nor a key in place of its path show the secret', async
 test('a key file may be empty while it is overwritten, but may not stay empty', async () => {
   const clock = new SimulatedClock()
   let contents = oldKey
-  const file = { read: async () => Buffer.from(contents), close: async () => {} }
+  const file = { read: async () => Buffer.from(contents), [Symbol.asyncDispose]: async () => {} }
   const read = keyFileReader({ open: async () => file } as never, 'backup.key', clock)
   await read()
   const readDuringCopy = async (copied: string) => {

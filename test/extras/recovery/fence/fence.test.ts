@@ -10,7 +10,7 @@ import { silentLogger } from '../../../../src/base/logging/logger.js'
 import { extentAt } from '../../../../src/extras/recovery/ancestry/infer.js'
 import { originOf } from '../../../../src/extras/recovery/ancestry/peer-history.js'
 import { Fence } from '../../../../src/extras/recovery/fence/fence.js'
-import { CleanupStack, FatalErrorReporter } from '../../../../src/member/startup.js'
+import { FatalErrorReporter } from '../../../../src/member/startup.js'
 import { SimulatedClock } from '../../../sim/simulated-clock.js'
 import { bucketUrl, readerOf } from '../../../sim/world/bucket.js'
 import { clusterFlags, configurationOf } from '../../../sim/world/machine.js'
@@ -36,7 +36,7 @@ function guard(state) {
     backupTarget: readerOf(objects),
     environment: { clock, logger: silentLogger },
     start: { kind: 'restart' },
-    cleanup: new CleanupStack(),
+    cleanup: new AsyncDisposableStack(),
     fatalErrors: new FatalErrorReporter(() => {}),
   }
   const peers = {
