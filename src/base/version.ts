@@ -28,7 +28,7 @@ export const etcdApiVersion = '3.7.1'
 export const etcdStorageVersion = '3.7.0'
 
 /** The oldest release that can run in one cluster with this one. */
-export const oldestPeerVersion = '0.10.0'
+export const oldestPeerVersion = '0.11.0'
 
 /** This package's version. A test keeps it equal to the one in package.json. */
 export const metastoreVersion: string = '0.12.0'

@@ -52,7 +52,6 @@ export { readStatus, type StatusOptions, surveyMembers } from './operations/stat
 export type { RangeOptions, RangeResult, ReadOptions, ScanOptions } from './reads.js'
 export { changeRule, getSchema, listRules } from './rules.js'
 export type { StandardSchema } from './schema.js'
-export { createWithReplicas } from './topics/default-replicas.js'
 export { PartitionReader, type RecordBatch } from './topics/partition-reader.js'
 export { pollPartitions } from './topics/poll-partitions.js'
 export { SharedReads } from './topics/shared-reads.js'

@@ -27,7 +27,7 @@ beforeEach(async () => {
 
 afterEach(() => served[Symbol.asyncDispose]())
 
-test('understands the message of 0.10.0', () => {
+test('understands the message of 0.11.0', () => {
   const message = 'a recovery skipped revision 7: the history continues from 5 at 90'
   expect(parseSkipped(message)).toEqual({ last: 5, next: 90 })
 })

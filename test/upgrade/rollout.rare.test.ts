@@ -1,13 +1,14 @@
-// A fleet of 0.10.0's `run`, upgraded one instance at a time.
+// A fleet of the latest release's `run`, upgraded one instance at a time.
 
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openWebFleet } from '../cli/commands/run/rolling-service.js'
 import { createMetastore } from '../support/embedded-server.js'
 import { builtRelease } from './released-builds.js'
+import { releases } from './releases.js'
 
 async function startOldFleet() {
-  const old = join(await builtRelease('4d2bd06'), 'dist', 'main.js')
+  const old = join(await builtRelease(releases.at(-1).commit), 'dist', 'main.js')
   const server = await createMetastore()
   onTestFinished(() => server.close())
   const fleet = await openWebFleet(server.endpoints[0])
@@ -40,38 +41,7 @@ test('good changes arrive before, during and after the upgrade', async () => {
   expect(await deploy('after')).toBe(3)
 })
 
-test('a bad change is tried once by each release, and both waits fail', async () => {
-  const fleet = await startOldFleet()
-  for (const at of [0, 1]) await fleet.start(at)
-  await fleet.passes()
-  const fewest = await fleet.fewestDuring(async () => {
-    await fleet.client.put('web/mode', 'crash')
-    await expect
-      .poll(() =>
-        fleet
-          .logs()
-          .join()
-          .match(/returning to/g),
-      )
-      .toHaveLength(2)
-    await fleet.allServe('one')
-    for (const main of [fleet.old, undefined]) {
-      const result = await fleet.instances('--wait', main)
-      expect(result).toEqual({ code: 1, output: expect.stringContaining('exited with code 3') })
-    }
-  })
-  expect(fewest).toBeGreaterThanOrEqual(2)
-  expect(
-    fleet
-      .logs()
-      .join()
-      .match(/restarting:/g),
-  ).toHaveLength(2)
-  await fleet.client.put('web/mode', 'two')
-  await Promise.all([fleet.passes(fleet.old), fleet.passes()])
-})
-
-test('a change that 0.10.0 has rejected stays halted, until it is undone', async () => {
+test('a change that the old release has rejected stays halted, until it is undone', async () => {
   const fleet = await startOldFleet()
   await fleet.client.put('web/mode', 'crash')
   expect((await fleet.instances('--wait', fleet.old)).code).toBe(1)

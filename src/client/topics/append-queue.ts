@@ -42,12 +42,12 @@ export class AppendQueue {
     else waiting.push(append)
   }
 
-  /** Removes the next append and, with `mayCombine`, those that fit into its request. */
-  take(mayCombine: boolean): PendingAppend[] {
+  /** Removes the next append and those that fit into its request. */
+  take(): PendingAppend[] {
     const [next] = this.#groups
     if (next === undefined) return []
     const [key, waiting] = next
-    const taken = waiting.splice(0, mayCombine ? fittingCount(waiting) : 1)
+    const taken = waiting.splice(0, fittingCount(waiting))
     this.#groups.delete(key)
     if (waiting.length > 0) this.#groups.set(key, waiting)
     return taken

@@ -1,7 +1,6 @@
 import { CancelSource } from '../../base/async/cancel-signal.js'
 import { isStaleAuth } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
 import { statusCodes } from '../../net/rpc/call-context.js'
 import { AppendManyResponse, type AppendResult } from '../../wire/index.js'
 import { errorOf } from '../transport/open-call.js'
@@ -10,26 +9,16 @@ import type { TopicCalls } from './topic-calls.js'
 
 /** Lets the server's 10 s search for a leader end before the request times out. */
 const verdictWaitMs = 2000
-/** After a member of 0.10.0 has rejected an AppendMany, how long until it may have been upgraded. */
-const unsupportedMs = 60_000
 
 /** Sends appends as one Append or AppendMany request, and settles each with its own outcome. */
 export class AppendRequests {
   readonly #calls: TopicCalls
-  readonly #clock: Clock
   readonly #resend: (append: PendingAppend) => void
-  #combinesFromMs = Number.NEGATIVE_INFINITY
 
   /** `resend` receives the appends that had no effect, and need a request of their own. */
-  constructor(calls: TopicCalls, clock: Clock, resend: (append: PendingAppend) => void) {
+  constructor(calls: TopicCalls, resend: (append: PendingAppend) => void) {
     this.#calls = calls
-    this.#clock = clock
     this.#resend = resend
-  }
-
-  /** Whether a request may have several appends. */
-  get mayCombine(): boolean {
-    return this.#clock.nowMs() >= this.#combinesFromMs
   }
 
   /** Resolves when the request has ended. Never rejects. */
@@ -72,8 +61,6 @@ export class AppendRequests {
     } catch (error) {
       failure = error
     }
-    if (hasCode(failure, 'unimplemented'))
-      this.#combinesFromMs = this.#clock.nowMs() + unsupportedMs
     for (const append of open.values()) {
       append.signal.removeEventListener('abort', abort)
       this.#fail(append, failure ?? new MetastoreError('connection-lost'))
@@ -82,7 +69,7 @@ export class AppendRequests {
 
   /** The connection does not see a batch's error, so it cannot log in again or change servers. */
   #fail(append: PendingAppend, error: unknown): void {
-    if (hasCode(error, 'unimplemented', 'no-leader') || isStaleAuth(error, 'password')) {
+    if (hasCode(error, 'no-leader') || isStaleAuth(error, 'password')) {
       this.#resend({ ...append, group: undefined })
     } else if (hasCode(error, 'server-stopped')) {
       append.reject(new MetastoreError('connection-lost', undefined, { cause: error }))

@@ -41,7 +41,7 @@ export class SharedAppends {
   private constructor(reads: SharedReads, clock: Clock) {
     this.#reads = reads
     this.#clock = clock
-    this.#requests = new AppendRequests(reads.calls, clock, (append) =>
+    this.#requests = new AppendRequests(reads.calls, (append) =>
       this.#enqueue(append, this.#forAny),
     )
   }
@@ -74,7 +74,7 @@ export class SharedAppends {
 
   #send(queue: AppendQueue, lane: Lane): void {
     while (lane.free > 0 && !queue.isEmpty) {
-      const appends = queue.take(this.#requests.mayCombine).filter((each) => !cancelIfDue(each))
+      const appends = queue.take().filter((each) => !cancelIfDue(each))
       lane.free--
       void this.#requests.send(appends).then(() => {
         lane.free++

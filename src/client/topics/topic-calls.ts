@@ -1,6 +1,5 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import { memberListMethod } from '../../wire/generated/cluster-service.js'
 import {
   alterReplicasMethod,
   alterTopicConfigMethod,
@@ -43,7 +42,6 @@ export class TopicCalls {
   readonly grow = this.#method(createPartitionsMethod, waitsForPartitions)
   readonly alter = this.#method(alterTopicConfigMethod)
   readonly alterReplicas = this.#method(alterReplicasMethod)
-  readonly members = this.#method(memberListMethod)
   readonly list = this.#method(listTopicsMethod)
   readonly append = this.#method(appendMethod)
   // A repeat would also resend the batches that have their results.

@@ -7,7 +7,6 @@ import { checkOptions } from '../values.js'
 import { checkInteger, checkName, maxPartitions } from './arguments.js'
 import { Consumer } from './consumer.js'
 import type { ConsumerOptions } from './consumer-options.js'
-import { createWithReplicas } from './default-replicas.js'
 import { Producer, type ProducerOptions } from './producer.js'
 import { TopicCalls } from './topic-calls.js'
 
@@ -86,11 +85,7 @@ export class Topics<Value, Input = Value> {
       checkOptions(options, ...alterOptions)
       checkChange(name, options)
       const { partitions = 1, replicas, signal } = options
-      await createWithReplicas(
-        replicas,
-        (replicationFactor) => this.#calls.create({ name, partitions, replicationFactor }, signal),
-        () => this.#calls.members({}, signal),
-      )
+      await this.#calls.create({ name, partitions, replicationFactor: replicas ?? 0 }, signal)
       return this.#configure(name, options)
     })
   }

@@ -134,7 +134,7 @@ export class PeerNetwork {
     return this.#peers.get(id)?.isConnected ?? false
   }
 
-  /** The metastore version that a connected member has acknowledged with. 0.10.0 sends none. */
+  /** The member's metastore version. Undefined until it acknowledges a connection, or if it is too old to send one. */
   versionOf(id: MemberId): string | undefined {
     return this.#peers.get(id)?.version
   }

@@ -46,7 +46,7 @@ function isUnfitWithAuth({ peers, store }: Opened): boolean {
   return store.auth.status(asProgram).enabled && isUnfitForPeers(peers)
 }
 
-/** A member that does not respond, or runs 0.10.0, is judged by its recorded URLs and this member's flags. */
+/** A member that does not respond is judged by its recorded URLs and this member's flags. */
 export async function checkAuthEnable(
   { peers, identity, environment: { clock } }: Connected,
   signal: CancelSignal | undefined,

@@ -68,7 +68,7 @@ export class ReportedMembers {
     this.#byUrl.set(url, {
       members: members.map(({ memberId: id, name, peerUrls }) => ({ id, name, peerUrls })),
       appliedIndex,
-      isAuthEnabled: cluster.isAuthEnabled === true,
+      isAuthEnabled: cluster.isAuthEnabled,
       isServing: cluster.isServing === true,
     })
   }

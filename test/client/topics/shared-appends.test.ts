@@ -102,17 +102,6 @@ test.for(['invalid-auth-token', 'auth-revision-old', 'no-leader'] as const)(
   },
 )
 
-test('a server without AppendMany gets plain appends, and is tried again after a minute', async () => {
-  const { topic, sendToAll } = setUp(3)
-  const appendMany = vi.spyOn(topic, 'AppendMany')
-  appendMany.mockRejectedValueOnce(new MetastoreError('unimplemented'))
-  for (const text of 'ab') await Promise.all(sendToAll(text))
-  expect(appendMany).toHaveBeenCalledOnce()
-  await topic.clock.advance(60_000)
-  await Promise.all(sendToAll('c'))
-  expect([topic.combined, topic.texts]).toEqual([[3], Array(3).fill([...'abc'])])
-})
-
 test('batches are still combined while stalled requests hold half of the slots', async () => {
   const { topic, sendToAll } = setUp(50)
   topic.slow.add(0)

@@ -103,7 +103,7 @@ test.each([
     ['backup-records-differ'],
   ],
   [
-    'a member of 0.10.0 beside members that agree on topic records',
+    'a member that does not say, beside members that agree on topic records',
     [
       observed(1, {}, omitting(false)),
       observed(2, {}, omitting(false)),
@@ -179,9 +179,9 @@ test("a kind's remedy includes the further step of any one member", () => {
 })
 
 test.each([
-  ['0.10.0', 'one member at a time'],
-  ['0.9.0', 'Run 0.10.0 on every member first'],
+  ['0.11.0', 'one member at a time'],
+  ['0.10.0', 'Run 0.11.0 on every member first'],
 ])('the next step for a member on %s is: %s', (version, step) => {
-  const members = [observed(1, {}, { version }), observed(2, {}, { version: '0.11.0' })]
+  const members = [observed(1, {}, { version }), observed(2, {}, { version: '0.12.0' })]
   expect(findProblems(members, 0).at(-1)?.remedy).toContain(step)
 })

@@ -38,8 +38,8 @@ async function startGate(versionOf: () => Promise<string | undefined>) {
   return { gate, ask }
 }
 
-test.each(['0.9.0', undefined])('a peer that restarts as release %s is shut out', async (old) => {
-  let version: string | undefined = '0.10.0'
+test.each(['0.10.0', undefined])('a peer that restarts as release %s is shut out', async (old) => {
+  let version: string | undefined = '0.11.0'
   const { gate, ask } = await startGate(async () => version)
   await gate.respond(peer, introduction)
   version = old
@@ -49,7 +49,7 @@ test.each(['0.9.0', undefined])('a peer that restarts as release %s is shut out'
   await expect(gate.openTo(peer, new CancelSource())).rejects.toMatchObject({ code: 'no-leader' })
   expect(ask).not.toHaveBeenCalled()
 
-  version = '0.10.0'
+  version = '0.11.0'
   await gate.openTo(peer, new CancelSource())
   expect(gate.accepts(peer, original)).toBe(true)
 })
@@ -61,7 +61,7 @@ test('a peer that cannot be asked for its version is neither trusted nor called 
 })
 
 test("a peer's messages are delivered only from the directory that it introduced", async () => {
-  const { gate } = await startGate(async () => '0.10.0')
+  const { gate } = await startGate(async () => '0.11.0')
   expect(gate.accepts(peer, original)).toBe(false)
   await gate.respond(peer, introduction)
   expect(gate.accepts(peer, original)).toBe(true)

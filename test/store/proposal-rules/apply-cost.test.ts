@@ -42,16 +42,16 @@ async function start(version = thisRelease.version) {
   return { cluster, required, [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() }
 }
 
-test('beside 0.10.0, a transaction beyond the limit stays out of the log', async () => {
-  await using started = await start('0.10.0')
+test('a transaction beyond the limit stays out of the log', async () => {
+  await using started = await start()
   const { cluster, required } = started
   const store = cluster.store(1n)
   await cluster.wait(store.txn(fill))
   const { commit } = store.getRaftStatus()
   expect(await rejection(cluster.wait(store.txn(scanning(501))))).toBe('scan-too-large')
   expect(store.getRaftStatus().commit).toBe(commit)
-  await cluster.wait(store.txn(scanning(500)))
   expect(required).not.toContain('0.11.0')
+  await cluster.wait(store.txn(scanning(500)))
 })
 
 test('every member rejects a transaction whose keys were added just ahead of it', async () => {

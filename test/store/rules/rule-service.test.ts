@@ -58,12 +58,12 @@ test('a member without a validator sets no schema', async () => {
   expect(await rejection(started.wait(changed))).toBe('schema-check-failed')
 })
 
-test('rules need every member on this release', async () => {
+test('a member that has not published its version holds back no rule', async () => {
   await using started = await startWithRules(1)
   const { cluster, leader, wait } = started
   await wait(leader.cluster.addMember({ peerUrls: ['http://127.0.0.1:1'], isLearner: true }))
   await cluster.settled()
-  expect(await rejection(wait(setQuota(leader, 'data/', { bytes: 1 })))).toBe('not-capable')
+  await expect(wait(setQuota(leader, 'data/', { bytes: 1 }))).resolves.toBeDefined()
 })
 
 const setBytes = (store: Store, limit: number) =>

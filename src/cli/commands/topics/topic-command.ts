@@ -3,9 +3,9 @@ import { excerpt } from '../../../base/encoding/quoting.js'
 import { acceptLossCommand } from '../../../base/errors/accept-loss-command.js'
 import { configurationError, hasCode } from '../../../base/errors/errors.js'
 import { toHexId } from '../../../base/ids.js'
-import { createWithReplicas, type RemoteStore } from '../../../client/index.js'
+import type { RemoteStore } from '../../../client/index.js'
 import { advise } from '../../../domain/remedies/advise.js'
-import { ClusterService, TopicsService } from '../../../wire/generated/services.js'
+import { TopicsService } from '../../../wire/generated/services.js'
 import {
   Broker,
   type ImpairedReplica,
@@ -104,15 +104,11 @@ class TopicCommand {
     const request = {
       name: this.#name,
       partitions: this.#number(flags, 'partitions') ?? 1,
+      replicationFactor: replicas ?? 0,
       dryRun: flags['dry-run'],
     }
     const { topic, warnings } = await this.#showing('waiting for partition leaders', () =>
-      createWithReplicas(
-        replicas,
-        (replicationFactor) =>
-          this.#retried(TopicsService.createTopic, { ...request, replicationFactor }),
-        () => this.#retried(ClusterService.memberList, {}),
-      ),
+      this.#retried(TopicsService.createTopic, request),
     )
     if (topic !== undefined) this.#printTopic(topic)
     for (const warning of warnings) printProblem(this.#process.stderr, warning)

@@ -100,8 +100,7 @@ export interface RunningPeer {
   readonly memberId: bigint | undefined
   readonly members: readonly (ArchivedMember & { readonly isConnected: boolean })[]
   readonly isServing: boolean
-  /** Undefined for 0.10.0. */
-  readonly isAuthEnabled?: boolean | undefined
+  readonly isAuthEnabled: boolean
   /** Set while it is behind its backup, and votes for no log that ends earlier. */
   readonly voteFloor?: Pick<Position, 'index' | 'term'> | undefined
   readonly history: History | undefined

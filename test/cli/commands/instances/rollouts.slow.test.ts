@@ -148,7 +148,7 @@ describe('the wait', () => {
   })
 })
 
-describe('instances of 0.10.0', () => {
+describe('instances that do not roll, beside a record in format 1', () => {
   async function openOld(candidate) {
     const service = await openService(endpoint, { rolls: false })
     await service.deploy({ workers: 5 })
@@ -164,7 +164,7 @@ describe('instances of 0.10.0', () => {
     return { ...service, state }
   }
 
-  test('pass the wait once they are current, unless a newer one can run a trial', async () => {
+  test('pass the wait once they are current, unless a rolling one can run a trial', async () => {
     const { state, report, run, wait } = await openOld({})
     await report('b', { running: state })
     expect((await run('instances live/ --wait')).code).toBe(0)
@@ -174,7 +174,7 @@ describe('instances of 0.10.0', () => {
     expect((await result).err).toContain('before the change was stable')
   })
 
-  test('cannot have a change undone while newer ones run its trial', async () => {
+  test('cannot have a change undone while rolling ones run its trial', async () => {
     const { good, state, report, fail, run, values } = await openOld({})
     await report('new', { running: good, member: { health: 'ready', runs: [] } })
     await fail('b', good, state.revision)

@@ -67,7 +67,7 @@ export async function openWebFleet(endpoint: string) {
       await runs[at]?.stop()
       const flags = 'run --prefix web/ --report live/ --on-change rolling --ready-timeout 5s'
       const words = [...flags.split(' '), '--cache-file', `${folder.path}/${ports[at]}`]
-      if (main === undefined) words.push('--bake-time', '1s')
+      words.push('--bake-time', '1s')
       words.push('--ready', 'bash -c ": </dev/tcp/127.0.0.1/$PORT"')
       words.push('--', process.execPath, '-e', program)
       runs[at] = launch(words, { ETCDCTL_ENDPOINTS: endpoint, PORT: `${ports[at]}` }, main)

@@ -17,35 +17,24 @@ async function run({ endpoint }: MemberSpec, words: string) {
 }
 
 test.each(testedReleases.filter(({ version }) => version === '0.10.0'))(
-  'topics get their copies during an upgrade from $version, and single copies are reported',
+  'the single copies of $version are reported until they are confirmed or raised',
   async ({ commit }) => {
-    const [old, current] = [await releasedBuild(commit), currentBuild()]
-    await using folder = await temporaryFolder('default-replicas')
+    await using folder = await temporaryFolder('single-copy')
     await using cluster = await MixedCluster.create(folder.path, ['level', 'memory', 'level'])
     const [a, b, c] = cluster.specs
     const succeed = async (spec: MemberSpec, words: string) =>
       expect(await run(spec, words)).toMatchObject({ code: 0 })
-    await cluster.start(old, a, b, c)
-    await cluster.moveLeaderTo(b)
+    await cluster.start(await releasedBuild(commit), a, b, c)
+    await cluster.leader()
     await using client = connect([b.endpoint])
     const { topics } = client
     const copiesOf = async (name: string) =>
       (await topics.describe(name)).partitions[0].replicas.length
     for (const name of ['kept', 'raised']) await topics.create(name, { replicas: 1 })
     await topics.producer('raised').send('record')
-    expect(await topics.create('kept')).toMatchObject({ replicas: 1 })
-    expect(await topics.create('via-old')).toMatchObject({ replicas: 3 })
-    await expect(topics.create('kept', { partitions: 2 })).rejects.toThrow('already exists')
-
-    await cluster.stop(a)
-    await cluster.start(current, a)
+    for (const spec of cluster.specs) await cluster.stop(spec)
+    await cluster.start(currentBuild(), a, b, c)
     await cluster.leader()
-    await cluster.stop(c)
-    await succeed(a, 'topic create via-new')
-    expect(await copiesOf('via-new')).toBe(2)
-    await cluster.start(old, c)
-    // The old leader adds the third copy.
-    await expect.poll(() => copiesOf('via-new'), { timeout: 30_000 }).toBe(3)
 
     const check = async () => (await run(a, 'status --check')).out
     await expect.poll(check, { timeout: 30_000 }).toContain('one replica: kept, raised')
@@ -53,12 +42,6 @@ test.each(testedReleases.filter(({ version }) => version === '0.10.0'))(
     const follow = (command: string, name: string) =>
       succeed(a, command.replace('metastore ', '').replace('TOPIC', name))
     await follow(confirm, 'kept')
-    // An old member rewrites the metadata.
-    await topics.alter('kept', { retentionMs: 60_000, partitions: 2 })
-    for (const spec of [b, c]) {
-      await cluster.stop(spec)
-      await cluster.start(current, spec)
-    }
     await expect.poll(check, { timeout: 30_000 }).toContain('1 topic has one replica: raised')
     await expect.poll(check, { timeout: 30_000 }).not.toContain('partitions-')
     await follow(raise, 'raised')
