@@ -78,7 +78,7 @@ export async function recordLineage(
   if (earlier.length === 0) return
   // Only an automatic restore has left a lineage that contests nothing.
   const isAutomatic = isRestore && source?.contests?.length === 0
-  // A reader of 0.10.0 asks for a choice only if the current timeline is listed.
+  // The current timeline may be unrelated to the source, and a restore to a time when it served must still find it.
   const current = isRestore && !isAutomatic ? await readCurrent(target, signal) : undefined
   const supersedes = [...new Set([...earlier, current?.timeline ?? next])].filter(isOther)
   const lineage = { ...start, supersedes, contests: isAutomatic ? [] : supersedes }

@@ -235,14 +235,13 @@ test.each(others)('the holder reports a cluster from %s data until it is chosen'
   expect(await archive.restore()).toBe('[1] 2 3')
 })
 
-test.each(['forced', 'manual', 'unrecorded'])(
-  'the lineage of a cluster from %s data makes 0.10.0 ask too',
-  async (how) => {
-    const { archive } = await withSecond(how)
-    const lineage = await readLineage(archive, timelineLineageKey(id('2')))
-    expect(lineage).toMatchObject({ supersedes: [id('1')], contests: [id('1')] })
-  },
-)
+test('a restore from an unrelated timeline leaves the earlier times to the one that was current', async () => {
+  const { archive } = await withSecond('empty')
+  const third = await archive.begin('3', 20, 'manual')
+  await third()
+  await accept(archive, third)
+  expect(await archive.restore(atHour(5))).toBe('[1] 2 3')
+})
 
 test.each([
   { how: 'automatic', hosts: 'abc', wentOn: false, awaited: 'abc' },
