@@ -33,7 +33,7 @@ export function clockUserOf(stores: readonly ReplicatedStore[]): ClockUser {
         await store.leaseLeases(asProgram)
         await store.range({ key: Buffer.of(0) }, asProgram)
       }),
-    untilExpired: () => onEach((store) => store.untilLeasesExpired()),
+    untilExpired: () => onEach((store) => store.leases.untilExpired()),
   }
 }
 

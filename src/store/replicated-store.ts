@@ -2,7 +2,7 @@ import type { MemoryBudget } from '../base/budgets/memory-budget.js'
 import { asProgram } from '../base/caller.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { isPromise } from '../base/runtime/realm.js'
-import type { ForceOutcome, RaftStatus } from '../consensus/driver/index.js'
+import type { RaftStatus } from '../consensus/driver/index.js'
 import {
   type AlarmRequest,
   type AlarmResponse,
@@ -64,26 +64,16 @@ import { handleAlarm } from './maintenance/alarms.js'
 import type { AppliedLog } from './maintenance/applied-log.js'
 import type { Compactions } from './maintenance/compaction.js'
 import { handleDowngrade } from './maintenance/downgrades.js'
-import type { EarlyCompactor } from './maintenance/early-compaction.js'
-import { Hashes, type HashOptions } from './maintenance/hashes.js'
+import { Hashes } from './maintenance/hashes.js'
 import { HealthProbes } from './maintenance/health-probes.js'
-import type { IndexSaver } from './maintenance/index-saver.js'
 import { reportedAlarms } from './maintenance/memory-alarms.js'
-import type { MemoryGuard } from './maintenance/memory-guard.js'
 import { PrefixSizes } from './maintenance/prefix-sizes.js'
 import { Snapshots } from './maintenance/snapshots.js'
-import { recordedAncestry } from './membership/ancestry-record.js'
-import { type RecordedHistory, recordedBootstrap } from './membership/bootstrap-record.js'
 import type { ClusterService } from './membership/cluster.js'
 import type { MemberAttributes, MemberInfo } from './membership/members.js'
 import { requireRecordedUrls } from './membership/replacement-urls.js'
 import type { DescribeDirectory, SelfPublisher } from './membership/self-publisher.js'
-import {
-  type CommandResponse,
-  downgradeTarget,
-  type RangeResult,
-  recordedMember,
-} from './mvcc/index.js'
+import { type CommandResponse, downgradeTarget, type RangeResult } from './mvcc/index.js'
 import type { ByteShare } from './mvcc/reads/byte-budget.js'
 import type { OperationCounts } from './operation-counts.js'
 import { RuleService } from './rules/rule-service.js'
@@ -92,26 +82,21 @@ import type {
   CallerOptions,
   CallOptions,
   MembersOptions,
-  MemoryStatus,
   StorageStatus,
   Store,
   WatchStatus,
 } from './store.js'
+import { StoreStatus, type StoreStatusParts } from './store-status.js'
 import type { WatchHub, WatchSink, WatchStream } from './watch/index.js'
 
-export interface ReplicatedStoreParts extends Omit<StoreContext, 'random' | 'onOwnWrite'> {
-  readonly gate: ServingGate
+export interface ReplicatedStoreParts
+  extends Omit<StoreContext, 'random' | 'onOwnWrite'>,
+    StoreStatusParts {
   readonly hub: WatchHub
   readonly leases: LeaseService
   readonly compactions: Compactions
-  readonly indexSaver: IndexSaver | undefined
   readonly appliedLog: AppliedLog | undefined
-  readonly forceOutcome: ForceOutcome | undefined
-  readonly logEndBeforeForce: RecordedHistory['logEnd'] | undefined
-  readonly isForcedStart: boolean
   readonly publisher: SelfPublisher
-  readonly memoryGuard: MemoryGuard
-  readonly earlyCompactor: EarlyCompactor | undefined
   readonly auth: AuthService
   readonly cluster: ClusterService
   readonly operations: OperationCounts
@@ -126,10 +111,14 @@ export class ReplicatedStore implements Store {
   readonly auth: AuthService
   readonly cluster: ClusterService
   readonly gate: ServingGate
+  readonly hashes: Hashes
   readonly health: HealthProbes
   readonly history: HistoryService
   readonly imports: Imports
+  readonly leases: Pick<LeaseService, 'pauseExpiry' | 'resumeExpiry' | 'untilExpired'>
   readonly rules: RuleService
+  /** The getters that the manual documents, such as {@link getRaftStatus}, stay on the store. */
+  readonly status: StoreStatus
   /** Operation counters since startup. */
   readonly operations: OperationCounts
   /** The member's memory for requests in flight, which its host and topics share. */
@@ -137,7 +126,6 @@ export class ReplicatedStore implements Store {
   readonly #parts: ReplicatedStoreParts
   readonly #rangeStreams: RangeStreams
   readonly #changes: Changes
-  readonly #hashes: Hashes
   readonly #prefixSizes: PrefixSizes
   readonly #snapshots: Snapshots
 
@@ -146,15 +134,17 @@ export class ReplicatedStore implements Store {
     this.auth = parts.auth
     this.cluster = parts.cluster
     this.gate = parts.gate
+    this.hashes = new Hashes(parts)
     this.health = new HealthProbes(parts)
     this.history = new HistoryService(parts)
     this.imports = new Imports(parts)
+    this.leases = parts.leases
     this.rules = new RuleService(parts)
+    this.status = new StoreStatus(parts)
     this.operations = parts.operations
     this.budget = parts.budget
     this.#rangeStreams = new RangeStreams(parts)
     this.#changes = new Changes(parts)
-    this.#hashes = new Hashes(parts)
     this.#prefixSizes = new PrefixSizes(parts)
     this.#snapshots = new Snapshots(parts)
   }
@@ -227,11 +217,11 @@ export class ReplicatedStore implements Store {
   compact(init: Partial<CompactionRequest>, options: CallerOptions): Promise<CompactionResponse> {
     const compacted = this.#parts.compactions.compact(init, options)
     // Disk space is reclaimed only after the hash has closed its view.
-    return init.physical ? this.#hashes.hurryDuring(compacted) : compacted
+    return init.physical ? this.hashes.hurryDuring(compacted) : compacted
   }
 
   defragment(options?: CallOptions): Promise<void> {
-    return this.#hashes.hurryDuring(this.#parts.compactions.defragment(options))
+    return this.hashes.hurryDuring(this.#parts.compactions.defragment(options))
   }
 
   leaseGrant(
@@ -268,11 +258,11 @@ export class ReplicatedStore implements Store {
   }
 
   hashKv(init: Partial<HashKVRequest>, options?: CallOptions): Promise<HashKVResponse> {
-    return this.#hashes.hashKv(init, options)
+    return this.hashes.hashKv(init, options)
   }
 
   hash(options?: CallOptions): Promise<HashResponse> {
-    return this.#hashes.hash(options)
+    return this.hashes.hash(options)
   }
 
   prefixSizes(
@@ -349,52 +339,6 @@ export class ReplicatedStore implements Store {
     return this.#parts.publisher.publish(self, directory)
   }
 
-  /** Which history the locally applied state belongs to, and how far it goes. */
-  get recorded(): RecordedHistory {
-    const { engine, members, node, state } = this.#parts
-    return {
-      bootstrap: recordedBootstrap(engine),
-      ancestry: recordedAncestry(engine),
-      directories: members.directories(),
-      revision: state.revision,
-      lastWriteMs: state.keyValues.lastTimeMs,
-      logEnd: { index: node.lastIndex, term: node.lastTerm },
-      logEndBeforeForce: this.#parts.logEndBeforeForce,
-    }
-  }
-
-  /**
-   * On the leader, resolves when all currently expired leases have been revoked. On other members,
-   * resolves immediately.
-   */
-  untilLeasesExpired(): Promise<void> {
-    return this.#parts.leases.untilExpired()
-  }
-
-  /** See {@link LeaseService.pauseExpiry}. */
-  pauseLeaseExpiry(): void {
-    this.#parts.leases.pauseExpiry()
-  }
-
-  resumeLeaseExpiry(): void {
-    this.#parts.leases.resumeExpiry()
-  }
-
-  /**
-   * Whether a member has been active in the cluster before, according to the applied state and the
-   * rest of the log.
-   */
-  hasParticipated(memberId: bigint): boolean {
-    const { engine, node } = this.#parts
-    const { version = '' } = recordedMember(engine, memberId) ?? {}
-    return version !== '' || node.hasParticipated(memberId)
-  }
-
-  /** Whether the keys under `__metastore/` are topic metadata, in the state that reads see now. */
-  get isPrefixReserved(): boolean {
-    return this.#parts.state.keyValues.reservation.isReserved
-  }
-
   /** @throws MetastoreError `reserved-prefix-in-use` if user keys are under `__metastore/` */
   requireReservablePrefix(): void {
     this.#parts.state.keyValues.reservation.requireReservable()
@@ -405,44 +349,12 @@ export class ReplicatedStore implements Store {
     this.#parts.state.onTopics(listener)
   }
 
-  /** Whether this ID belongs to a removed member. */
-  wasRemoved(memberId: bigint): boolean {
-    return this.#parts.members.isRemoved(memberId)
-  }
-
   header(): ResponseHeader {
     return this.#parts.headers.now()
   }
 
   getRaftStatus(): RaftStatus {
     return this.#parts.node.status()
-  }
-
-  /** See {@link EarlyCompactor.historySeconds}. */
-  get historySeconds(): number | undefined {
-    return this.#parts.earlyCompactor?.historySeconds
-  }
-
-  /** Whether the store is empty, or holds only a backup that was restored with a raised revision. */
-  isNew(restoredRevision: number): boolean {
-    const { revision, compactedRevision, gaps } = this.#parts.state.keyValues
-    // The restore's own updates can take one revision after the gap.
-    const raised = gaps.skips(restoredRevision - 2) ? restoredRevision : compactedRevision
-    return gaps.lastWritten(revision) <= Math.max(1, Math.min(raised, restoredRevision))
-  }
-
-  get hasHistory(): boolean {
-    const { revision, compactedRevision, gaps } = this.#parts.state.keyValues
-    return gaps.lastWritten(revision) > Math.max(1, compactedRevision)
-  }
-
-  memoryStatus(): MemoryStatus {
-    return this.#parts.memoryGuard.status()
-  }
-
-  /** The engine's size on disk. Unlike {@link storageStatus}, it reads no row. */
-  get storedBytes(): number {
-    return this.#parts.engine.sizes().totalBytes
   }
 
   storageStatus(): StorageStatus {
@@ -459,42 +371,9 @@ export class ReplicatedStore implements Store {
     }
   }
 
-  /**
-   * Like {@link hashKv}, but equal on all members that have the same history and report the same
-   * `compactRevision`.
-   */
-  comparableHash(revision: number, options?: HashOptions): Promise<HashKVResponse> {
-    return this.#hashes.comparableHash(revision, options)
-  }
-
   /** Undefined unless the store was opened with `appliedLogBytes`. */
   get appliedLog(): AppliedLog | undefined {
     return this.#parts.appliedLog
-  }
-
-  /** Whether `forceNewCluster` removed other members at this start. */
-  get wasForced(): boolean {
-    return this.forceOutcome === 'removed'
-  }
-
-  /** Undefined without `forceNewCluster`. */
-  get forceOutcome(): ForceOutcome | undefined {
-    return this.#parts.forceOutcome
-  }
-
-  /** Whether `forceNewCluster` applies, even if an interrupted start has removed the others already. */
-  get isForcedStart(): boolean {
-    return this.#parts.isForcedStart
-  }
-
-  /** The metastore version that a member last published, if any. */
-  versionOf(memberId: bigint): string | undefined {
-    return recordedMember(this.#parts.engine, memberId)?.version || undefined
-  }
-
-  /** Hashes for a backup to record. */
-  get backupHashes(): Pick<Hashes, 'hashInBackground' | 'onCompactionHash' | 'differingMembers'> {
-    return this.#hashes
   }
 
   /** Resolves once this member has applied every write acknowledged before the call. */
@@ -510,33 +389,9 @@ export class ReplicatedStore implements Store {
     await this.#parts.proposer.propose({ stopCorruptMember: { memberId } }, asProgram)
   }
 
-  get compactedRevision(): number {
-    return this.#parts.state.compactedRevision
-  }
-
-  /** Running count of compacted deletions that have left the key index. A snapshot resets it. */
-  get freedDeletions(): number {
-    return this.#parts.state.keyValues.freedDeletions
-  }
-
-  get keyCount(): number {
-    return this.#parts.state.keyValues.keyCount
-  }
-
-  /** Counts of pending proposals, and of proposals since startup that did not commit in time. */
-  proposals(): { readonly pending: number; readonly failed: number } {
-    const { pending, failed } = this.#parts.node.proposalCounts
-    return { pending, failed: failed + this.gate.failedCount }
-  }
-
   /** Stops participating immediately, as in a crash. Call {@link close} afterwards. */
   halt(): void {
     this.#parts.node.halt()
-  }
-
-  /** The most time that {@link close} would now spend on saving the key index. */
-  get finalSaveMs(): number {
-    return this.#parts.indexSaver?.finalSaveMs ?? 0
   }
 
   async close(): Promise<void> {
@@ -558,7 +413,7 @@ export class ReplicatedStore implements Store {
     ])
     await Promise.all([
       this.auth.close(),
-      this.#hashes.close(),
+      this.hashes.close(),
       this.#prefixSizes.close(),
       this.#parts.earlyCompactor?.close(),
       this.#parts.compactions.close(),

@@ -38,7 +38,7 @@ describe('a leftover --force-new-cluster', () => {
     await cluster.start('a', force)
     for (const name of 'bc') cluster.launch(name)
     await expectRecovered(cluster, 'new')
-    expect(cluster.store('a').isForcedStart).toBe(false)
+    expect(cluster.store('a').status.isForcedStart).toBe(false)
 
     const remedy = remedyIn(await remediesOf(cluster, 'b'), 'drop-force-flag')
     await cluster.stop('a')
@@ -97,7 +97,7 @@ describe('a leftover --force-new-cluster', () => {
     await put(cluster, 'a', 'key', 'value')
     await cluster.stop('a')
     await cluster.start('a')
-    expect(cluster.store('a').isForcedStart).toBe(true)
+    expect(cluster.store('a').status.isForcedStart).toBe(true)
     expect([await findingsOf(cluster, 'a'), cluster.logs('a', ignoring)]).toEqual([[], []])
   })
 
@@ -107,7 +107,7 @@ describe('a leftover --force-new-cluster', () => {
     await stopAll(cluster)
     for (const name of 'ab') place(cluster.machine(name).disk, marker, Buffer.alloc(0))
     await cluster.start('a', force)
-    expect(cluster.store('a').wasForced).toBe(false)
+    expect(cluster.store('a').status.wasForced).toBe(false)
     await cluster.stop('a')
     await cluster.start('b', force)
     expect(await memberNames(cluster, 'b')).toEqual(['b'])

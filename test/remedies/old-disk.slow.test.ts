@@ -59,7 +59,7 @@ describe('a single member on an old disk', () => {
     await recoverAndStart(cluster, 'a', remedy.command('recover'))
     await restart(cluster)
     expect(await read(cluster, 'a', 'key')).toBe('old')
-    expect(cluster.store('a').recorded.revision).toBeGreaterThan(3)
+    expect(cluster.store('a').status.recorded.revision).toBeGreaterThan(3)
   })
 
   test('exits at a new address too', async () => {

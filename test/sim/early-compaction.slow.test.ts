@@ -97,11 +97,11 @@ test('a cluster whose record asks for a retention keeps its history until it has
 test('only an empty store, or one restored without history, is new', async () => {
   const cluster = await startOne()
   const store = cluster.store('a')
-  expect(store.isNew(0)).toBe(true)
+  expect(store.status.isNew(0)).toBe(true)
   await churn(cluster, 1, 0)
-  expect([store.isNew(0), store.isNew(3)]).toEqual([false, false])
+  expect([store.status.isNew(0), store.status.isNew(3)]).toEqual([false, false])
   await cluster.complete(store.compact({ revision: 3 }))
-  expect([store.isNew(0), store.isNew(3)]).toEqual([false, true])
+  expect([store.status.isNew(0), store.status.isNew(3)]).toEqual([false, true])
 })
 
 test('a backup has no gap, and after a restore a broken one does not stop writes', async () => {

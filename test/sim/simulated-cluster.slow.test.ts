@@ -48,7 +48,7 @@ test('a member that lost its disk starts only as a replacement', async () => {
   cluster.wipeDisk('c')
   await expect(cluster.start('c')).rejects.toMatchObject({ code: 'data-lost' })
   await cluster.start('c', ['--replace=c'])
-  await cluster.until(() => cluster.store('a').wasRemoved(lostId))
+  await cluster.until(() => cluster.store('a').status.wasRemoved(lostId))
   await cluster.converged()
   expect(await localValue(cluster, 'c')).toBe('value')
 })

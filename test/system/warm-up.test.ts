@@ -21,7 +21,7 @@ test('serves requests without a listener, a file or a span', async () => {
 
   await warmUp()
 
-  expect(close.mock.contexts).toMatchObject([{ keyCount: 1, compactedRevision: 2 }])
+  expect(close.mock.contexts).toMatchObject([{ status: { keyCount: 1, compactedRevision: 2 } }])
   expect(listen).not.toHaveBeenCalled()
   expect(open).not.toHaveBeenCalled()
   expect(spans.getFinishedSpans()).toEqual([])

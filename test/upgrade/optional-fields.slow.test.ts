@@ -30,8 +30,8 @@ test.each(engineNames)(
     unpackFixture('member-rows-0.11.0', engine, folder.path)
     await using server = await createMetastore({ dataDirectory: folder.path, engine })
     expect(await server.client.get('key')).toBe('value')
-    const { recorded, cluster } = server.replicatedStore
-    expect(recorded.bootstrap?.compactsEarly).toBe('always')
+    const { status, cluster } = server.replicatedStore
+    expect(status.recorded.bootstrap?.compactsEarly).toBe('always')
     expect(cluster.members.listRemoved()).toEqual([
       { name: 'former', peerUrls: ['http://127.0.0.1:2'] },
     ])
@@ -42,8 +42,8 @@ test('a member that 0.10.0 has removed is an unknown machine', async () => {
   await using folder = await temporaryFolder('upgrade')
   unpackFixture('4d2bd06', 'level', folder.path)
   await using server = await createMetastore({ dataDirectory: folder.path, engine: 'level' })
-  const { recorded, cluster } = server.replicatedStore
-  expect(recorded.bootstrap?.compactsEarly).not.toBe('always')
+  const { status, cluster } = server.replicatedStore
+  expect(status.recorded.bootstrap?.compactsEarly).not.toBe('always')
   expect(cluster.members.listRemoved()).toEqual([])
   expect(await cluster.members.hasNamelessRemoval()).toBe(true)
 })

@@ -37,10 +37,9 @@ function exampleSources(): MetricsSources {
   const store = ones({
     getRaftStatus: () => ones({ nodeId: 1n }),
     storageStatus: ones,
-    memoryStatus: ones,
+    status: ones({ memory: ones, proposals: ones }),
     watchStatus: ones,
     header: ones,
-    proposals: ones,
     clusterVersion: () => '3.7.0',
     budget: ones({ responses: ones() }),
     operations: ones({ succeeded: () => 1, applyDurations }),

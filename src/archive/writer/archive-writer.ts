@@ -56,7 +56,7 @@ export class NotWriterError extends MetastoreError {
 export interface ArchiveWriterOptions {
   readonly target: Target
   readonly log: AppliedLog
-  readonly store: Pick<ReplicatedStore, 'readIndex' | 'backupHashes' | 'isForcedStart'>
+  readonly store: Pick<ReplicatedStore, 'readIndex' | 'hashes' | 'status'>
   readonly clusterId: bigint
   readonly directories: () => Promise<Bootstrap['directories']>
   /** The revision at which the cluster was restored, or 0. */
@@ -152,7 +152,7 @@ export class ArchiveWriter {
     this.#gaps = new GapLog(options)
     this.#reader = new LogReader(options.log)
     this.#calls = new TargetCalls(options.clock, this.#closing)
-    this.#hashes = new HashRecorder(options.store.backupHashes, options.clock)
+    this.#hashes = new HashRecorder(options.store.hashes, options.clock)
     this.#check = new IntegrityCheck({
       ...options,
       reader: this.#reader,
@@ -260,7 +260,7 @@ export class ArchiveWriter {
     if (tenure?.run.manifest.timeline !== timeline) return
     if (position.index < tenure.run.start.index) return
     tenure.hasBase = true
-    this.#differing = this.#options.store.backupHashes.differingMembers
+    this.#differing = this.#options.store.hashes.differingMembers
     this.#baseFailuresInRow = 0
     this.#advance(tenure)
   }
@@ -341,7 +341,7 @@ export class ArchiveWriter {
 
   /** A member with other data may have written the newest base, or the entries after it. */
   #distrustDiffering(tenure: Tenure): void {
-    const { differingMembers } = this.#options.store.backupHashes
+    const { differingMembers } = this.#options.store.hashes
     if (differingMembers.every((id) => this.#differing.includes(id))) return
     tenure.hasBase = false
     this.#archived = { index: 0, revision: 0 }
@@ -485,7 +485,7 @@ export class ArchiveWriter {
         next: start.timeline,
         restored,
         lastWriteMs: log.last.timeMs,
-        isForced: store.isForcedStart || hasForked,
+        isForced: store.status.isForcedStart || hasForked,
         isClaimed,
         ancestry,
       }

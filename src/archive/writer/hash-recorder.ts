@@ -9,13 +9,13 @@ const maxPending = 16
 
 /** Collects hashes for segments: those of compactions, which are free, and periodic ones. */
 export class HashRecorder {
-  readonly #hashes: ReplicatedStore['backupHashes']
+  readonly #hashes: ReplicatedStore['hashes']
   readonly #clock: Clock
   #pending: IndexedHash[] = []
   #lastChoice: { afterIndex: number; lastIndex: number; hashes: IndexedHash[] } | undefined
   #dueMs = Number.NEGATIVE_INFINITY
 
-  constructor(hashes: ReplicatedStore['backupHashes'], clock: Clock) {
+  constructor(hashes: ReplicatedStore['hashes'], clock: Clock) {
     this.#hashes = hashes
     this.#clock = clock
     hashes.onCompactionHash((hash) => this.#add(hash))

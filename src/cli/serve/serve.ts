@@ -102,7 +102,7 @@ async function serveUntil(
   try {
     await Member.run(configuration, environment, async (member) => {
       announce(member, logger, process.env)
-      const collection = collectWhenIdle(system.clock, v8Collector, member.store)
+      const collection = collectWhenIdle(system.clock, v8Collector, member.store.status)
       failure = await stopRequest.received.promise
       collection.cancel()
       if (failure !== undefined) logger.fatal('stopping after a fatal error', { error: failure })
@@ -201,7 +201,7 @@ async function closeInTime(
 ): Promise<void> {
   const handOverMs = member.hasPeers ? electionTimeoutMs : 0
   const drainMs = backups?.continuous ? drainTimeoutMs : 0
-  const timeoutMs = closeTimeoutMs + handOverMs + drainMs + member.store.finalSaveMs
+  const timeoutMs = closeTimeoutMs + handOverMs + drainMs + member.store.status.finalSaveMs
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<'late'>((resolve) => {
     timer = setTimeout(resolve, timeoutMs, 'late')

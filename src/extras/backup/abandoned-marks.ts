@@ -110,7 +110,7 @@ export class AbandonedMarks {
     const { configuration, environment, store } = this.#data
     const holder = {
       ...placeOf(configuration),
-      forkId: decodeAncestry(store.recorded.ancestry)?.at(-1)?.id ?? '',
+      forkId: decodeAncestry(store.status.recorded.ancestry)?.at(-1)?.id ?? '',
     }
     return nextUrls(last, { holder, url: this.#target.locate() }, environment.clock.dateMs())
   }

@@ -287,10 +287,10 @@ export class Backups {
       directories: async () => peers.directory.backupOwners(),
       restoredRevision: () => peers.directory.standing.restoredRevision,
       isRecoveredBy: (id) => store.cluster.isRecoveredBy(id),
-      ancestry: () => decodeAncestry(store.recorded.ancestry),
+      ancestry: () => decodeAncestry(store.status.recorded.ancestry),
       memberName: configuration.name,
       place: placeIdOf(placeOf(configuration)),
-      isForked: store.wasForced,
+      isForked: store.status.wasForced,
       takeBase: async (signal) => this.#scheduled?.takeBase(signal),
       memberStatuses: (signal) => this.#memberStatuses(signal),
       beginListing: () =>

@@ -120,7 +120,9 @@ export class IdentityGate implements Gate {
       )
     }
     // A forced start has removed the other initial members, so they will never admit this one.
-    const initialIds = store.isForcedStart ? [this.#options.memberId] : this.#options.initialIds
+    const initialIds = store.status.isForcedStart
+      ? [this.#options.memberId]
+      : this.#options.initialIds
     const alone = directory.isAdmitted
       ? undefined
       : admit(directory.standing, { ...this.#options, initialIds }, new Map())
@@ -257,12 +259,12 @@ export class IdentityGate implements Gate {
     const store = this.#openStore()
     const voters = (await voterIdsOf(store)).map((memberId) => ({ memberId }))
     const own = this.directory.standing
-    const { revision, lastWriteMs } = store.recorded
+    const { revision, lastWriteMs } = store.status.recorded
     return Introduction.create({
       ...own,
       admitted: [...own.admitted].map(([memberId, directoryId]) => ({ memberId, directoryId })),
       yourDirectoryId: directoryOf(own, peer) ?? 0n,
-      youTookPart: store.hasParticipated(peer),
+      youTookPart: store.status.hasParticipated(peer),
       voters,
       appliedIndex: store.getRaftStatus().applied,
       revision,
@@ -305,7 +307,7 @@ export class IdentityGate implements Gate {
     else this.#foreign.delete(id)
     const wasAdmitted = this.directory.isAdmitted
     await this.directory.update((own) => {
-      const learned = learnFrom(own, id, peer, store.hasParticipated(id))
+      const learned = learnFrom(own, id, peer, store.status.hasParticipated(id))
       if (isAdmitted(own) || this.#isReplaced) return learned
       const supporters = new Map([...this.#pending].filter(([, each]) => supports(own, each)))
       const admittance = admit(own, this.#options, supporters)
@@ -323,10 +325,10 @@ export class IdentityGate implements Gate {
     const store = this.#openStore()
     const voters = await voterIdsOf(store)
     // A removed member has no say, as after --force-new-cluster.
-    const foreign = new Map([...this.#foreign].filter(([each]) => !store.wasRemoved(each)))
+    const foreign = new Map([...this.#foreign].filter(([each]) => !store.status.wasRemoved(each)))
     const ids = new Set(foreign.keys())
     if (!isSecondCluster(voters, ids)) return
-    this.#options.onSecondCluster(store.recorded, foreign, hasQuorumWithout(voters, ids))
+    this.#options.onSecondCluster(store.status.recorded, foreign, hasQuorumWithout(voters, ids))
   }
 
   #introduceAgain(): void {

@@ -5,16 +5,7 @@ import { restoredPosition } from '../../consensus/driver/index.js'
 import type { BootstrapRecord, ReplicatedStore } from '../../store/index.js'
 import { type Identities, isAdmitted, type Standing, upgradedBit } from './identities.js'
 
-export type IdentityStore = Pick<
-  ReplicatedStore,
-  | 'recorded'
-  | 'getRaftStatus'
-  | 'hash'
-  | 'members'
-  | 'hasParticipated'
-  | 'wasRemoved'
-  | 'isForcedStart'
->
+export type IdentityStore = Pick<ReplicatedStore, 'status' | 'getRaftStatus' | 'hash' | 'members'>
 
 export interface OwnDirectoryOptions {
   readonly memberId: bigint
@@ -65,13 +56,13 @@ export class OwnDirectory {
 
   /** Undefined until this member has applied the record. */
   get bootstrap(): BootstrapRecord | undefined {
-    return this.#store?.recorded.bootstrap
+    return this.#store?.status.recorded.bootstrap
   }
 
   get standing(): Standing {
     const own = this.#own
     if (this.#store === undefined || !isAdmitted(own)) return { ...own, bootstrapId: 0n }
-    const { bootstrap, directories } = this.#store.recorded
+    const { bootstrap, directories } = this.#store.status.recorded
     const first = bootstrap ? [[bootstrap.memberId, bootstrap.directoryId] as const] : []
     const admitted = new Map([...first, ...own.admitted, ...directories])
     return {
@@ -161,7 +152,7 @@ export class OwnDirectory {
     const { memberId, initialIds } = this.#options
     const own = this.#own
     const { term, applied } = store.getRaftStatus()
-    const { revision, directories } = store.recorded
+    const { revision, directories } = store.status.recorded
     // Hashing here, and not during the restore, covers the restore commands of every release.
     const isUntouched = this.isRestored || (!isAdmitted(own) && term === restoredPosition.term)
     if (isUntouched && applied === restoredPosition.index) {

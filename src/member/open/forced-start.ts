@@ -20,22 +20,22 @@ import type { IdentifiedStartup } from '../startup.js'
  */
 export async function concludeForce(
   startup: IdentifiedStartup,
-  store: Pick<ReplicatedStore, 'forceOutcome' | 'isForcedStart' | 'wasRemoved'>,
+  { status }: ReplicatedStore,
   isEmpty: boolean,
 ): Promise<void> {
   const { configuration, environment, markers, problems, start, identity } = startup
   const { memberId, initialMembers } = identity
   const lacksData = isEmpty
     ? start.kind === 'force' && initialMembers.some(({ id }) => id !== memberId)
-    : store.forceOutcome === 'no-data' && !store.wasRemoved(memberId)
-  if (store.isForcedStart) await markers.clear('removed', 'superseded')
+    : status.forceOutcome === 'no-data' && !status.wasRemoved(memberId)
+  if (status.isForcedStart) await markers.clear('removed', 'superseded')
   else if (await markers.has('removed', memberId)) throw removedError(configuration, identity)
   if (lacksData) throw noDataError(startup, await isFromEtcd(startup))
   if (start.kind !== 'restart') await markers.clear('overruled')
   if (!configuration.forceNewCluster) return markers.clear('forced')
   // Even if it had no effect: a member that has just joined must not force at its next start.
   await markers.write('forced', memberId)
-  if (start.kind !== 'restart' || store.forceOutcome !== 'kept') return
+  if (start.kind !== 'restart' || status.forceOutcome !== 'kept') return
   environment.logger.warn('ignoring --force-new-cluster, which the previous start had too', {
     hint: withOwnAccept(configuration, advise('force-again')),
   })

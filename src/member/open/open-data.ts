@@ -128,11 +128,11 @@ export async function openData(
   lostWrites.storeOpened(store)
   problems.register(() => storeProblems(configuration, store))
   problems.register(listProblemSource(startup, peers, store))
-  store.pauseLeaseExpiry()
+  store.leases.pauseExpiry()
   await concludeForce(startup, store, peers.directory.isEmpty)
   const hasPeers = () => peers.members.some(({ id }) => id !== identity.memberId)
-  rejections.storeOpened((id) => hasPeers() && !peers.mayBeRemoved(id), store.isForcedStart)
-  space.start(() => store.storedBytes)
+  rejections.storeOpened((id) => hasPeers() && !peers.mayBeRemoved(id), store.status.isForcedStart)
+  space.start(() => store.status.storedBytes)
   cleanup.defer(() => space.close())
   await directory?.minVersion.settled()
   const activity = new ActivityLog(clock)
@@ -144,7 +144,7 @@ export async function openData(
   await checkStoredAuth(opened)
   await attached.beforePeers(opened)
   await peers.serveFrom(store, statuses, location)
-  if (store.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
+  if (store.status.wasRemoved(identity.memberId)) throw removedError(configuration, identity)
   reviewWhileEmpty(startup, peers, extras)
   return { ...opened, statuses, time: openAgreedTime(storeOptions), extras: attached }
 }

@@ -66,7 +66,10 @@ export class CertificateGate {
     const { extras, tls } = this.#options
     const { history: store } = this.#known
     const reported = this.#reportsAhead.flatMap(({ members }) => members)
-    const members = [...this.#known.all, ...reported.filter(({ id }) => !store?.wasRemoved(id))]
+    const members = [
+      ...this.#known.all,
+      ...reported.filter(({ id }) => !store?.status.wasRemoved(id)),
+    ]
     if (store && extras.isRemovedCertificate(store, members, callerCertificate(shown, tls.peers))) {
       this.#askPeers()
       return ofRemovedMember
@@ -147,7 +150,7 @@ export class CertificateGate {
     if (this.#reportsAhead.some(({ isAuthEnabled }) => isAuthEnabled)) return true
     if (store === undefined || !this.#reported.hasAskedAll) return undefined
     // A member publishes its version once it has caught up.
-    if (store.versionOf(identity.memberId) !== undefined) return false
+    if (store.status.versionOf(identity.memberId) !== undefined) return false
     const reports = this.#reported.all
     if (configuration.initialAuth || environment.enablesAuth)
       return !reports.some(({ isServing }) => isServing)

@@ -101,7 +101,7 @@ export class PeerHost {
       clusterId: identity.clusterId,
       peers: members.peers,
       ownUrls: () => members.ownUrls,
-      isRemoved: (id) => members.history?.wasRemoved(id) ?? false,
+      isRemoved: (id) => members.history?.status.wasRemoved(id) ?? false,
       rejectionOf: (caller) => this.#certificates.rejectionOf(caller),
       isUntrusted: (id) => members.isUntrusted(id),
       keepsUntrusted: () =>
@@ -333,7 +333,7 @@ class KnownMembers {
   mayBeRemoved(id: bigint): boolean {
     const { history } = this
     if (history === undefined || this.recorded.some((member) => member.id === id)) return false
-    return history.getRaftStatus().applied < this.replayEnd || history.wasRemoved(id)
+    return history.getRaftStatus().applied < this.replayEnd || history.status.wasRemoved(id)
   }
 
   /** Whether a caller is neither a known member nor vouched for by a certificate, while authentication is enabled. */

@@ -131,7 +131,7 @@ export class CorruptionCheck {
     // Later writes were not loaded from disk, and peers may not have applied them yet.
     const { revision } = store.header()
     const check: Check = (signal) =>
-      this.#compare(revision > store.compactedRevision ? revision : 0, signal)
+      this.#compare(revision > store.status.compactedRevision ? revision : 0, signal)
     this.#start('comparing hashes after a start', check)
   }
 
@@ -148,7 +148,7 @@ export class CorruptionCheck {
   }
 
   async #checkCompaction(signal: CancelSignal): Promise<void> {
-    const { compactedRevision } = this.#options.store
+    const { compactedRevision } = this.#options.store.status
     if (compactedRevision <= this.#checkedCompaction) return
     const { isSettled } = await this.#compare(compactedRevision, signal)
     if (isSettled) this.#checkedCompaction = compactedRevision
@@ -190,7 +190,7 @@ export class CorruptionCheck {
 
   async #askAll(revision: number, signal: CancelSignal): Promise<ReadonlyMap<bigint, Comparable>> {
     const { store, memberId, peerIds, hashOf } = this.#options
-    const own = await store.comparableHash(revision, { signal })
+    const own = await store.hashes.comparableHash(revision, { signal })
     const hashes = new Map<bigint, Comparable>([[memberId, String(own.hash)]])
     const asked = peerIds().map(async (id) => {
       hashes.set(id, undefined)

@@ -25,7 +25,7 @@ export function storeProblems(
   return [
     ...waitProblems(name, store.gate),
     ...(initialAuth ? authProblems(store) : []),
-    ...memoryProblems(name, store.memoryStatus()),
+    ...memoryProblems(name, store.status.memory()),
     ...prefixQuotaProblems(store.rules.quotas()),
   ]
 }

@@ -96,8 +96,8 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       archive: backups.archive,
       problems: { descriptions, findings },
       version: environment.tuning?.release?.version ?? metastoreVersion,
-      historySeconds: store.historySeconds,
-      hasMemoryAlarm: store.memoryStatus().alarms > 0,
+      historySeconds: store.status.historySeconds,
+      hasMemoryAlarm: store.status.memory().alarms > 0,
       recovery: awaited.length > 0 ? { awaited } : undefined,
       exposedPeerUrl: peers.exposedUrl,
       hasUnfitPeerCertificate: isUnfitForPeers(peers) || undefined,
@@ -119,7 +119,10 @@ export class ProcessStatuses implements MemberStatuses, MemberActivities, Member
       ),
     ])
     const members = response.members.map((each) =>
-      MemberStatus.create({ ...each, version: each.version ?? store.versionOf(each.memberId) }),
+      MemberStatus.create({
+        ...each,
+        version: each.version ?? store.status.versionOf(each.memberId),
+      }),
     )
     const observations = known.map((member) => {
       const details = members.find(({ memberId }) => memberId === member.id)

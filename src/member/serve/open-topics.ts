@@ -16,7 +16,7 @@ export function openTopics(data: OpenedData, sources: RecoverySources): Topics {
   const { clock, disk, logger } = data.environment
   const { store, peers, storage, work } = data
   const timeoutMs = brokerElectionTimeouts * data.configuration.electionTimeoutMs
-  const hadTopics = store.isPrefixReserved
+  const hadTopics = store.status.isPrefixReserved
   const { commit } = store.getRaftStatus()
   const { initialMembers, memberId } = data.identity
   // A restore places replicas on every initial member, and this one has not received its share.

@@ -78,7 +78,7 @@ export async function serveClients(
   gate.finishSetup()
   const { host, topics } = await listenOnce()
   const portsOpened = openPortsWhenServing(data)
-  store.resumeLeaseExpiry()
+  store.leases.resumeExpiry()
   const self = {
     id: identity.memberId,
     name: configuration.name,
@@ -164,7 +164,7 @@ function earlyCompactionToRecord({
   peers,
 }: OpenedData): Pick<BootstrapRecord, 'compactsEarly'> {
   const { earlyCompaction, keepsAllHistory } = configuration
-  if (earlyCompaction === 'off' || !store.isNew(peers.directory.standing.restoredRevision))
+  if (earlyCompaction === 'off' || !store.status.isNew(peers.directory.standing.restoredRevision))
     return {}
-  return { compactsEarly: keepsAllHistory || store.hasHistory ? 'withRetention' : 'always' }
+  return { compactsEarly: keepsAllHistory || store.status.hasHistory ? 'withRetention' : 'always' }
 }

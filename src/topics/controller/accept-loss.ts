@@ -23,7 +23,7 @@ interface AcceptLossParts {
   readonly broker: LocalBroker
   readonly partitions: PartitionCalls
   readonly clock: Clock
-  readonly store: Pick<ReplicatedStore, 'wasRemoved'>
+  readonly store: Pick<ReplicatedStore, 'status'>
 }
 
 /**
@@ -50,7 +50,7 @@ export async function acceptLoss(
   // The backup, or data that a recovery has set aside, may have more than the survivors.
   // Only a restart merges several damaged replicas.
   const hasNothingToMerge =
-    hosts.length === 1 || lost.every(({ brokerId }) => parts.store.wasRemoved(brokerId))
+    hosts.length === 1 || lost.every(({ brokerId }) => parts.store.status.wasRemoved(brokerId))
   if (lost.length > 0 && hasNothingToMerge && held.mayHaveCopies(groupId))
     await held.hold(await held.standingsOf([groupId], signal), signal)
   const accept = (limited: CancelSignal) => held.accept(groupId, limited)
@@ -117,7 +117,7 @@ async function accepts(
 function emptiestBroker({ broker, store }: AcceptLossParts, what: string): bigint {
   const { metadata } = broker
   const [emptiest] = [...metadata.online.keys()]
-    .filter((id) => !store.wasRemoved(id) && broker.reaches(id))
+    .filter((id) => !store.status.wasRemoved(id) && broker.reaches(id))
     .sort((one, other) => metadata.loadOf(one).replicas - metadata.loadOf(other).replicas)
   if (emptiest !== undefined) return emptiest
   throw new MetastoreError('too-few-brokers', `no broker is online to restart ${what}: try again`)

@@ -118,11 +118,11 @@ export class Topics {
     this.brokers = new Brokers(store)
     this.catalog = new Catalog(store)
     store.cluster.beforeRemoval(async (id, signal) => {
-      if (store.isPrefixReserved) await (await this.#begin()).resizer.drain(id, signal)
+      if (store.status.isPrefixReserved) await (await this.#begin()).resizer.drain(id, signal)
     })
     options.counts.awaitedReplicas = () => this.#awaitedReplicas()
     store.onTopics(() => this.#beginSoon())
-    if (store.isPrefixReserved) this.#beginSoon()
+    if (store.status.isPrefixReserved) this.#beginSoon()
   }
 
   /** See {@link TopicChanges.create}. */

@@ -101,7 +101,11 @@ test('a waiter or observer is charged for its name, and its rejection leaves no 
   observer.send({ name })
   observer.end()
   await observer.until(() => false)
-  expect([locked, observer.ended, store.keyCount]).toEqual([{ failure: tooMany }, tooMany, 0])
+  expect([locked, observer.ended, store.status.keyCount]).toEqual([
+    { failure: tooMany },
+    tooMany,
+    0,
+  ])
   await client.call(LockService.lock, LockRequest.create({ name: bytes('short') }))
   expect(store.budget.streams.used).toBe(idle)
 })

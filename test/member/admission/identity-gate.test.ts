@@ -29,9 +29,8 @@ async function startGate(versionOf: () => Promise<string | undefined>) {
   })
   onTestFinished(() => gate.close())
   const store = {
-    recorded: { directories: new Map() },
+    status: { recorded: { directories: new Map() }, hasParticipated: () => true },
     members: async () => [{ id: 1n }, { id: peer }],
-    hasParticipated: () => true,
     getRaftStatus: () => ({ applied: 1 }),
   }
   await gate.start(store, async () => {}, undefined)

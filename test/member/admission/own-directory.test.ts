@@ -14,7 +14,7 @@ test.each([
   const options = { memberId: 1n, initialIds, identities, isStored: true, hasData: true }
   const directory = new OwnDirectory(options, silentLogger)
   const store = {
-    recorded: { revision: 5, directories: new Map() },
+    status: { recorded: { revision: 5, directories: new Map() } },
     getRaftStatus: () => ({ term: restoredPosition.term, applied: restoredPosition.index }),
     hash: vi.fn(async () => ({ hash: 7 })),
   }

@@ -53,12 +53,14 @@ function gateOf(wishes = {}) {
     return { clusterId: 7n, appliedIndex: 20, members: listed, ...rest }
   }
   const history = {
-    wasRemoved: (id: bigint) => state.removed.some((each) => each.id === id),
-    recorded: { ancestry: '' },
+    status: {
+      wasRemoved: (id: bigint) => state.removed.some((each) => each.id === id),
+      recorded: { ancestry: '' },
+      versionOf: () => (state.hasCaughtUp ? '0.12.0' : undefined),
+    },
     cluster: { members: { list: () => state.all, listRemoved: () => state.removed } },
     auth: { status: () => ({ enabled: state.hasAuth }) },
     getRaftStatus: () => ({ applied: state.applied }),
-    versionOf: () => (state.hasCaughtUp ? '0.12.0' : undefined),
     members: async ({ linearizable }) => {
       if (linearizable) state.onRead()
       return state.all

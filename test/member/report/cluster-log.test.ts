@@ -41,7 +41,7 @@ test('leader and follower log each step of a replacement', async () => {
   const id = (await cluster.wait(leader.cluster.replaceMember('c', peerUrls))).member?.id ?? 0n
   await cluster.open(id)
   await cluster.wait(cluster.store(id).publish({ id, name: 'd', peerUrls, clientUrls: [] }))
-  await cluster.clock.until(() => cluster.all().every((store) => store.wasRemoved(3n)))
+  await cluster.clock.until(() => cluster.all().every((store) => store.status.wasRemoved(3n)))
   const replaced = { replacedId: toHexId(3n), replacedName: 'c' }
   for (const logged of lines.values()) {
     expect(logged).toMatchObject([

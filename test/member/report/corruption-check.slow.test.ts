@@ -53,7 +53,7 @@ async function startChecked(everythingMs = 3_600_000) {
       peerIds: () => cluster.others(store),
       hashOf: (id, revision, bypassCache) => {
         askedRevisions.push(revision)
-        return cluster.store(id).comparableHash(revision, { bypassCache })
+        return cluster.store(id).hashes.comparableHash(revision, { bypassCache })
       },
     })
   const [leaderCheck, followerCheck] = [checkOf(leader), checkOf(follower)]
@@ -73,8 +73,8 @@ async function startChecked(everythingMs = 3_600_000) {
 
 /** Makes the store return hashes that no other member has. */
 function damage(store: Store): void {
-  const comparableHash = store.comparableHash.bind(store)
-  store.comparableHash = async (...asked) => ({
+  const comparableHash = store.hashes.comparableHash.bind(store.hashes)
+  store.hashes.comparableHash = async (...asked) => ({
     ...(await comparableHash(...asked)),
     hash: Number(idOf(store)),
   })
@@ -147,7 +147,7 @@ test.each([
 )
 
 function breakChecksum(store: Store): void {
-  store.comparableHash = () => Promise.reject(new MetastoreError('data-corrupt'))
+  store.hashes.comparableHash = () => Promise.reject(new MetastoreError('data-corrupt'))
 }
 
 test.each([

@@ -61,7 +61,7 @@ function memberCensus(site: Site, name: string): Census {
   const { disk, member } = site.cluster.machine(name)
   const census: Census = new Map()
   add(census, 'bytes in rows', disk.engine.sizeBytes)
-  add(census, 'bytes in memory', member?.store.memoryStatus().usedBytes ?? 0)
+  add(census, 'bytes in memory', member?.store.status.memory().usedBytes ?? 0)
   for (const path of disk.filesUnder(dataDirectory)) {
     const kind = kindOf(relative(dataDirectory, path))
     if (kind === 'set-aside/#/member.json') add(census, 'set-aside copies')

@@ -18,7 +18,7 @@ function remove({ cluster }: Site, id: bigint) {
 }
 
 function formerId({ cluster }: Site, name: string): bigint {
-  const { awaited } = decodeAncestry(cluster.store('a').recorded.ancestry).at(-1)
+  const { awaited } = decodeAncestry(cluster.store('a').status.recorded.ancestry).at(-1)
   return awaited.members.find((each) => each.name === name).id
 }
 
@@ -108,7 +108,7 @@ test('a member that was removed after the restored point stays out', async () =>
   const { cluster } = site
   await cluster.advance(3000)
   await put(cluster, 'a', 'key', 'before')
-  const { revision } = cluster.store('a').recorded
+  const { revision } = cluster.store('a').status.recorded
   const id = cluster.idOf('c')
   cluster.kill('c')
   await cluster.converged()
@@ -185,7 +185,7 @@ test('a restore of an earlier point keeps out a machine that came and went after
   await cluster.complete(enableAuth(cluster.store('a'), { users: {} }))
   await cluster.advance(3000)
   await put(cluster, 'a', 'key', 'before')
-  const { revision } = cluster.store('a').recorded
+  const { revision } = cluster.store('a').status.recorded
   await put(cluster, 'a', 'key', 'after')
   const learner = { peerUrls: [peerUrlOf('d')], isLearner: true }
   const { member } = await cluster.complete(cluster.store('a').cluster.addMember(learner))

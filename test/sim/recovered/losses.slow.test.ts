@@ -24,7 +24,7 @@ const logged = ({ cluster }: Site, what = 'recovery') =>
 async function write({ cluster }: Site, count: number): Promise<number> {
   for (let at = 0; at < count; at++) await put(cluster, 'a', 'key', `${at}`)
   await cluster.advance(3000)
-  return cluster.store('a').recorded.revision
+  return cluster.store('a').status.recorded.revision
 }
 
 const grant = ({ cluster }: Site) => cluster.complete(cluster.store('a').leaseGrant({ ttl: 600 }))
@@ -88,7 +88,7 @@ test('counts leave out the revisions that an earlier recovery has skipped', asyn
   await site.seed('a', 'local')
   await site.serve('a')
   await site.cluster.advance(10_000)
-  const raised = site.cluster.store('a').recorded.ancestry
+  const raised = site.cluster.store('a').status.recorded.ancestry
   const last = await write(site, 3)
   site.killAll()
   const count = 2 + last - JSON.parse(raised).ancestry[0].revision

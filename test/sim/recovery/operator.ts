@@ -183,7 +183,7 @@ export class Operator {
   }
 
   #awaited(via: string) {
-    const fork = decodeAncestry(this.site.store(via)?.recorded.ancestry)?.at(-1)
+    const fork = decodeAncestry(this.site.store(via)?.status.recorded.ancestry)?.at(-1)
     return fork ? absentMembers(fork) : []
   }
 

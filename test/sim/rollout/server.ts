@@ -62,10 +62,10 @@ export class Server {
   /** As after a restart, every lease then has its whole TTL again. */
   goDown(durationMs: number): void {
     this.outages++
-    this.store.pauseLeaseExpiry()
+    this.store.leases.pauseExpiry()
     this.networkChanged()
     this.clock.schedule(durationMs, () => {
-      if (--this.outages === 0) this.store.resumeLeaseExpiry()
+      if (--this.outages === 0) this.store.leases.resumeExpiry()
       this.networkChanged()
     })
   }

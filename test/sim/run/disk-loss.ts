@@ -16,7 +16,7 @@ export class DiskLoss {
     await world.wait(world.random.below(world.scenario.faultPhaseMs / 2))
     // A member that has not taken part yet cannot vouch for the lost one, which leaves no quorum.
     const hasJoined = ({ id }: { id: bigint }) =>
-      world.members.some(({ serving }) => serving?.store.hasParticipated(id))
+      world.members.some(({ serving }) => serving?.store.status.hasParticipated(id))
     while (!world.members.every(hasJoined)) await world.wait(lookIntervalMs)
     // The liveness check has begun, and its request to a killed process would never settle.
     if (world.over) return
@@ -29,7 +29,7 @@ export class DiskLoss {
       : [`--replace=${lost.name}`]
     lost.isOutOfService = false
     lost.start()
-    while (!world.members.some(({ serving }) => serving?.store.wasRemoved(lostId))) {
+    while (!world.members.some(({ serving }) => serving?.store.status.wasRemoved(lostId))) {
       await world.wait(lookIntervalMs)
     }
     world.membersChanged++

@@ -57,7 +57,7 @@ export class RecoveryCheck {
     const { appliedLog, leases, members, watchers, clock } = this.world
     await this.reach('all requests complete', this.world.clientsEnded, quietWithinMs)
     // A member whose first attempt was lost repeats it only after the request timeout.
-    const hasPublished = ({ id, serving }: SimulatedMember) => !!serving?.store.versionOf(id)
+    const hasPublished = ({ id, serving }: SimulatedMember) => !!serving?.store.status.versionOf(id)
     await this.reach(
       'members publish their versions',
       () => members.every(hasPublished),

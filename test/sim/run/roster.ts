@@ -37,10 +37,10 @@ export class Roster {
       // A replaced member still votes in the joint configuration, until the next entry leaves it.
       const isLeaving = serving?.node.configuration.votersOutgoing.includes(id)
       const isActive = serving?.node.status().state !== 'unknown'
-      if (serving?.store.wasRemoved(id) && !isLeaving && isActive) {
+      if (serving?.store.status.wasRemoved(id) && !isLeaving && isActive) {
         broken(new Violation(`${name} kept running after learning of its removal`))
       }
-      if (!stores.some((store) => store.wasRemoved(id))) continue
+      if (!stores.some((store) => store.status.wasRemoved(id))) continue
       members.splice(members.indexOf(member), 1)
       member.isOutOfService = true
       member.end('process')

@@ -29,7 +29,7 @@ test.each([
 
   for (const at of order) held[at]?.()
 
-  await cluster.until(() => cluster.store(leader).wasRemoved(lostId) || !machine.process)
+  await cluster.until(() => cluster.store(leader).status.wasRemoved(lostId) || !machine.process)
   await cluster.converged(['a', 'b', 'c'])
   const members = await cluster.store(leader).members()
   expect(members).toHaveLength(3)

@@ -37,7 +37,7 @@ test.each([
   }
   await cluster.until(() => cluster.logs('a', 'added member to replace another').length > 0)
   await expect(deliver()).rejects.toMatchObject(rejection)
-  await cluster.until(() => cluster.store('a').wasRemoved(lostId))
+  await cluster.until(() => cluster.store('a').status.wasRemoved(lostId))
   await cluster.converged(['a', 'b', 'c'])
   expect(await cluster.store('a').members()).toHaveLength(3)
 })
@@ -45,7 +45,7 @@ test.each([
 test('a late request adds no learner for a promoted replacement that is down', async () => {
   const { cluster, lostId, deliver } = await loseMember()
   await cluster.start('c', ['--replace=c'])
-  await cluster.until(() => cluster.store('a').wasRemoved(lostId))
+  await cluster.until(() => cluster.store('a').status.wasRemoved(lostId))
   await cluster.converged()
   cluster.kill('c')
   await cluster.advance(3000)
@@ -58,7 +58,7 @@ test('a member that missed the response supersedes the learner that its request 
   cluster.launch('c', ['--replace=c'])
   await cluster.until(isHeld)
   await deliver()
-  await cluster.until(() => cluster.store('a').wasRemoved(lostId))
+  await cluster.until(() => cluster.store('a').status.wasRemoved(lostId))
   await cluster.converged(['a', 'b', 'c'])
   expect(cluster.logs('a', 'added member to replace another')).toHaveLength(2)
   expect(await cluster.store('a').members()).toHaveLength(3)

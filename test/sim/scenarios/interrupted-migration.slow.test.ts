@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { ReplicatedStore } from '../../../src/store/replicated-store.js'
+import { Hashes } from '../../../src/store/maintenance/hashes.js'
 import { etcdStartOn } from '../check/etcd-guard.js'
 import { dataDirectory, SimulatedCluster } from '../simulated-cluster.js'
 import { bucketUrl } from '../world/bucket.js'
@@ -97,7 +97,7 @@ test.each([{ wrong: names }, { wrong: [loader] }, { wrong: ['a', 'c'] }])(
 test('members compare their hashes after a restart, but not right after the migration', async () => {
   const migration = await stoppedEtcd(1, [])
   const { cluster } = migration
-  const hashing = vi.spyOn(ReplicatedStore.prototype, 'comparableHash')
+  const hashing = vi.spyOn(Hashes.prototype, 'comparableHash')
   onTestFinished(() => hashing.mockRestore())
   await migration.finish()
   await cluster.advance(10_000)

@@ -37,7 +37,7 @@ test("a follower's lease request starts expiry on a leader that serves no client
   const cluster = await SimulatedCluster.start({})
   const [leader, follower] = await leaderFirst(cluster)
   await putLeased(cluster, follower)
-  cluster.store(leader).pauseLeaseExpiry()
+  cluster.store(leader).leases.pauseExpiry()
   await cluster.advance(6000)
   const renewal = await cluster.complete(cluster.store(follower).leaseKeepAlive({ id: 7n }))
   expect(renewal.ttl).toBe(3)

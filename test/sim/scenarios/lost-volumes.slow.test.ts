@@ -125,7 +125,7 @@ test('an initial member that starts late waits for the others, and says so', asy
 
 test('the log records one bootstrap and every directory, and outlasts the files', async () => {
   const cluster = await SimulatedCluster.start({ flags: [impatient] })
-  const { bootstrap, directories } = cluster.store('a').recorded
+  const { bootstrap, directories } = cluster.store('a').status.recorded
   expect(new Set(directories.values()).size).toBe(3)
   expect(directories.get(bootstrap.memberId)).toBe(bootstrap.directoryId)
   for (const name of cluster.running) forgetIdentities(cluster, name)
@@ -134,7 +134,7 @@ test('the log records one bootstrap and every directory, and outlasts the files'
   await cluster.start('c')
   await put(cluster, 'c', 'key', 'value')
   for (const name of cluster.running) {
-    expect(cluster.store(name).recorded).toMatchObject({ bootstrap, directories })
+    expect(cluster.store(name).status.recorded).toMatchObject({ bootstrap, directories })
   }
 })
 

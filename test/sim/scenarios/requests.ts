@@ -56,7 +56,7 @@ export async function replaced(cluster: SimulatedCluster, name: string, formerId
     () =>
       machine.member !== undefined &&
       cluster.idOf(name) !== formerId &&
-      cluster.store(name).wasRemoved(formerId) &&
+      cluster.store(name).status.wasRemoved(formerId) &&
       !cluster.store(name).health.isJoining(),
   )
   await cluster.converged()

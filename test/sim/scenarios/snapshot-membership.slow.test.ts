@@ -27,7 +27,7 @@ test.each(engineFlags)(
     cluster.partition(absent)
     await cluster.advance(3000)
     await cluster.start(lost, [`--replace=${lost}`])
-    await cluster.until(() => cluster.store(leader).wasRemoved(lostId))
+    await cluster.until(() => cluster.store(leader).status.wasRemoved(lostId))
     const sent = await outrun(cluster, leader)
     cluster.heal()
     await replaced(cluster, lost, lostId)

@@ -94,7 +94,7 @@ test.for(['memory', 'level'] as const)(
     for (let count = 0; count < 8; count++)
       await put(cluster, 'a', `large-${count}`, 'x'.repeat(2 ** 18))
     await archive('newest')
-    const sizes = { engine, peakBytes: cluster.store('a').storedBytes }
+    const sizes = { engine, peakBytes: cluster.store('a').status.storedBytes }
     loseAll()
     const { disk } = cluster.machine('a')
     disk.capacityBytes = restoreSpaceBytes({ bases: (await basesOf(cluster)).toReversed() }, sizes)

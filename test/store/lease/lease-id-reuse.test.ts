@@ -35,7 +35,7 @@ describe('lease expiry', () => {
       expect(await cluster.wait(leader.leaseTimeToLive({ id }))).toMatchObject({ ttl: 5 })
     }
     await leaseClock.advance(5000)
-    await cluster.wait(leader.untilLeasesExpired())
+    await cluster.wait(leader.leases.untilExpired())
     expect(await cluster.wait(leader.leaseTimeToLive({ id }))).toMatchObject({ ttl: -1 })
   })
 })

@@ -191,7 +191,7 @@ test("a deleted user's leases stay, count for its name, and are revoked in batch
     this: Proposer,
     ...args
   ) {
-    mostAhead = Math.max(mostAhead, leader.proposals().pending)
+    mostAhead = Math.max(mostAhead, leader.status.proposals().pending)
     return propose.apply(this, args)
   })
   expect(await cluster.wait(revoke())).toMatchObject({ revoked: 1000, remaining: 100 })

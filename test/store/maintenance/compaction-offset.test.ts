@@ -22,8 +22,7 @@ async function compacted(options: ClusterOptions = {}, valueBytes = mebibyte / 4
   }
   await cluster.settled()
   const hashes: number[] = []
-  for (const store of cluster.all())
-    store.backupHashes.onCompactionHash(({ hash }) => hashes.push(hash))
+  for (const store of cluster.all()) store.hashes.onCompactionHash(({ hash }) => hashes.push(hash))
   await cluster.wait(leader.compact({ revision: 6 }, asProgram))
   await cluster.clock.advance(300)
   const swept = () => engines.map((engine) => engine.sizes().inUseBytes < 6 * valueBytes)
@@ -52,7 +51,7 @@ test('another compaction does not extend the wait', async () => {
 
 test.each<[string, (store: Store) => Promise<unknown>]>([
   ['a physical compaction', (store) => store.compact({ revision: 7, physical: true }, asProgram)],
-  ['the hash check', (store) => store.comparableHash(6)],
+  ['the hash check', (store) => store.hashes.comparableHash(6)],
   ['shutdown', (store) => store.close()],
 ])('%s does not wait', async (_name, request) => {
   const { cluster, last } = await compacted()
@@ -93,7 +92,7 @@ test('a member skips the hash while its disk is full, and hashes again afterward
   const { cluster, hashes, swept, last } = await compacted({ space })
   expect([hashes.length, swept()]).toEqual([0, [true, true, true]])
   // A peer that has hashed reports the previous compaction, so the two are not compared.
-  expect(await cluster.wait(last.comparableHash(6))).toMatchObject({ compactRevision: 6 })
+  expect(await cluster.wait(last.hashes.comparableHash(6))).toMatchObject({ compactRevision: 6 })
   isFull = false
   await cluster.wait(last.compact({ revision: 7 }, asProgram))
   await cluster.clock.advance(300)

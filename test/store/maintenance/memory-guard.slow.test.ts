@@ -55,7 +55,7 @@ test('a full follower stops growth on all members until history is compacted', a
   await setup.compact()
   await setup.pass()
   await setup.put()
-  expect(cluster.store(2n).memoryStatus()).toMatchObject({ alarms: 0, needsCompaction: false })
+  expect(cluster.store(2n).status.memory()).toMatchObject({ alarms: 0, needsCompaction: false })
   expect(cluster.troubles).toEqual([])
 })
 
@@ -68,7 +68,7 @@ test('writes resume after one deletion and a compaction at its revision', async 
   await cluster.wait(store.deleteRange({ key, rangeEnd: Buffer.from('l') }))
   await setup.compact()
   await setup.pass()
-  expect(store.memoryStatus().usedBytes).toBe(0)
+  expect(store.status.memory().usedBytes).toBe(0)
   await setup.put()
 })
 
@@ -81,10 +81,10 @@ test('a disarmed alarm returns, and more memory clears it but not a manual one',
   expect(store.storageStatus().alarms).toEqual([])
   await setup.pass()
   await cluster.wait(store.alarm({ ...alarm, action: AlarmAction.ACTIVATE }))
-  expect([store.memoryStatus().alarms, store.storageStatus().alarms]).toEqual([1, [alarm]])
+  expect([store.status.memory().alarms, store.storageStatus().alarms]).toEqual([1, [alarm]])
   setup.limits.availableBytes *= 2
   await setup.pass(12_000)
-  expect([store.memoryStatus().alarms, store.storageStatus().alarms]).toEqual([0, [alarm]])
+  expect([store.status.memory().alarms, store.storageStatus().alarms]).toEqual([0, [alarm]])
   await disarm()
   await setup.put()
 })

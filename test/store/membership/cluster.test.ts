@@ -64,11 +64,11 @@ test('a member that lost its data is replaced in one step, reusing its URL', asy
 
   const first = await cluster.wait(leader.cluster.replaceMember(name, urls))
   const second = await cluster.wait(leader.cluster.replaceMember(name, urls))
-  expect(leader.wasRemoved(first.member?.id ?? 0n)).toBe(true)
+  expect(leader.status.wasRemoved(first.member?.id ?? 0n)).toBe(true)
   const id = second.member?.id ?? 0n
   await cluster.open(id)
   await cluster.wait(cluster.store(id).publish({ ...about(id), name, peerUrls: urls }))
-  await cluster.clock.until(() => leader.wasRemoved(lost))
+  await cluster.clock.until(() => leader.status.wasRemoved(lost))
   const members = await leader.members()
   expect(members.find((member) => member.id === id)).toMatchObject({ name, isLearner: false })
   expect(members).toHaveLength(3)
@@ -88,13 +88,13 @@ test('a retried addition does not bring back a member that was removed meanwhile
 test.each([0n, 2n ** 64n - 1n])('a peer cannot add the reserved member ID %s', async (memberId) => {
   await using cluster = await startCluster()
   const leader = await cluster.leader()
-  const { bootstrap } = leader.recorded
+  const { bootstrap } = leader.status.recorded
   const add = AddedMember.create({ memberId, peerUrls, isLearner: true })
   const request = MemberChangeRequest.create({ add })
   await expect(
     cluster.wait(leader.cluster.handleForwarded(request, new CancelSource())),
   ).rejects.toMatchObject({ code: 'configuration-invalid' })
-  expect(leader.recorded.bootstrap).toEqual(bootstrap)
+  expect(leader.status.recorded.bootstrap).toEqual(bootstrap)
   expect(await leader.members()).toHaveLength(3)
 })
 
@@ -130,7 +130,7 @@ test('a removed leader transfers leadership first, and both it and the client ar
   await cluster.clock.until(() => cluster.removed.length > 0)
   expect(cluster.removed).toEqual([id])
   const next = await cluster.leader(cluster.others(leader))
-  expect(next.wasRemoved(id)).toBe(true)
+  expect(next.status.wasRemoved(id)).toBe(true)
   await cluster.wait(next.put({ key: Buffer.from('k') }))
 })
 
@@ -175,7 +175,7 @@ test('attributes published by a removed member are ignored', async () => {
   const [removed = 0n] = cluster.others(leader)
   await cluster.wait(leader.cluster.removeMember({ id: removed }))
   await cluster.wait(leader.publish(about(removed)))
-  expect(leader.hasParticipated(removed)).toBe(false)
+  expect(leader.status.hasParticipated(removed)).toBe(false)
   expect((await leader.members()).map(({ id }) => id)).not.toContain(removed)
 })
 
@@ -263,5 +263,5 @@ test('a removal waits for a member that misses a heartbeat', async () => {
   const [late = 0n, id = 0n] = cluster.others(leader)
   delayBetween(cluster, idOf(leader), late)
   await cluster.wait(leader.cluster.removeMember({ id }))
-  expect(leader.wasRemoved(id)).toBe(true)
+  expect(leader.status.wasRemoved(id)).toBe(true)
 })

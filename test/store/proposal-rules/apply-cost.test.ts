@@ -65,7 +65,7 @@ test('every member rejects a transaction whose keys were added just ahead of it'
   expect(await cluster.wait(rejected)).toBe('scan-too-large')
   await cluster.settled()
   expect(leader.getRaftStatus().commit).toBe(commit + 2)
-  expect(cluster.all().map(({ keyCount }) => keyCount)).toEqual([1000, 1000, 1000])
+  expect(cluster.all().map(({ status }) => status.keyCount)).toEqual([1000, 1000, 1000])
 })
 
 test('few scans are limited too, but not by keys that only a lagging member still has', async () => {

@@ -168,7 +168,7 @@ describe('a schema', () => {
     const txn = { compare: [isAtRevision(bytes('flag'), 0)], failure: [putOp('shop/a', '1')] }
     const canceled = rejection(leader.txn(txn, { signal }))
     await cluster.clock.advance(10)
-    expect(leader.proposals().pending).toBe(2)
+    expect(leader.status.proposals().pending).toBe(2)
     signal.abort(undefined)
     for (const follower of followers) cluster.resume(follower)
     await wait(flagged)

@@ -23,15 +23,12 @@ export interface MetricsSources {
     ReplicatedStore,
     | 'getRaftStatus'
     | 'storageStatus'
-    | 'memoryStatus'
+    | 'status'
     | 'budget'
     | 'watchStatus'
     | 'header'
     | 'clusterVersion'
-    | 'proposals'
     | 'operations'
-    | 'keyCount'
-    | 'compactedRevision'
     | 'rules'
     | 'auth'
   >
@@ -137,12 +134,12 @@ export class MetricsEndpoint {
     gauge(
       'etcd_server_proposals_pending',
       'Proposals waiting to be committed.',
-      () => store.proposals().pending,
+      () => store.status.proposals().pending,
     )
     counter(
       'etcd_server_proposals_failed_total',
       'Proposals that were not committed in time.',
-      () => store.proposals().failed,
+      () => store.status.proposals().failed,
     )
     counter(
       'metastore_memory_budget_resets_total',
@@ -214,11 +211,11 @@ export class MetricsEndpoint {
     for (const each of quotaGauges) {
       gauge(each.name, each.help, () => quotaSamples(quotas(), each))
     }
-    gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', () => store.keyCount)
+    gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', () => store.status.keyCount)
     gauge(
       'etcd_debugging_mvcc_compact_revision',
       'Revision of the last compaction.',
-      () => store.compactedRevision,
+      () => store.status.compactedRevision,
     )
     gauge('metastore_leases', 'Active leases.', () => storage().leases)
     gauge('metastore_backup_age_seconds', 'Age of the latest scheduled backup.', () => {
@@ -287,7 +284,7 @@ export class MetricsEndpoint {
 
   #addMemory(): void {
     const gauge = this.#adder('gauge')
-    const memory = () => this.#sources.store.memoryStatus()
+    const memory = () => this.#sources.store.status.memory()
     gauge(
       'metastore_memory_available_bytes',
       'Memory available to the process.',

@@ -83,11 +83,11 @@ export class BackupMonitor {
 
   constructor(options: MonitorOptions) {
     const { store, peers, start } = options.data
-    const { revision } = store.recorded
+    const { revision } = store.status.recorded
     this.#options = options
     this.#wasEmpty = startsEmpty(start.kind) || revision <= 1
     this.#isFresh =
-      store.wasForced ||
+      store.status.wasForced ||
       options.data.confirmSeed !== undefined ||
       revision <= Math.max(1, peers.directory.standing.restoredRevision)
     this.#view = { members: options.log.membership.members, peak: { bytes: 0, index: 0 } }
@@ -174,7 +174,7 @@ export class BackupMonitor {
       flags: data.configuration,
       location: target.locate(),
       standing: this.#standing(),
-      revision: data.store.recorded.revision,
+      revision: data.store.status.recorded.revision,
       isFresh: this.#isFresh || this.#mayNotBeCurrent(),
       isUnpublished: recoveries.isUnpublished(),
       volumeBytes: data.space.disks[0]?.totalBytes,
@@ -184,7 +184,7 @@ export class BackupMonitor {
   /** Whether the cluster has not seen its timeline current since its last fork or restore. That outlasts a restart. */
   #mayNotBeCurrent(): boolean {
     const { data, memory } = this.#options
-    const fork = decodeAncestry(data.store.recorded.ancestry)?.at(-1)
+    const fork = decodeAncestry(data.store.status.recorded.ancestry)?.at(-1)
     if (fork !== undefined) return memory.checkedMs < fork.dateMs
     return memory.checkedMs === 0 && data.peers.directory.standing.restoredRevision > 0
   }
@@ -195,8 +195,8 @@ export class BackupMonitor {
     const { leaderId, applied, commit } = store.getRaftStatus()
     const { peak, rehearsal } = this.#view
     const isSuperseded = peak.index <= (rehearsal?.loaded?.base.position.index ?? 0)
-    if (store.storedBytes > peak.bytes || isSuperseded)
-      this.#update({ peak: { bytes: store.storedBytes, index: applied } })
+    if (store.status.storedBytes > peak.bytes || isSuperseded)
+      this.#update({ peak: { bytes: store.status.storedBytes, index: applied } })
     if (hasMembers && !isFailing) this.#update({ members })
     if (timeline === undefined) this.#update({ rival: undefined })
     if (timeline === undefined && !configuration.restoreIfEmpty) {
@@ -284,7 +284,7 @@ export class BackupMonitor {
   /** Returns the backup's revision if that is ahead of this member's. */
   #revisionAhead({ facts }: FoundArchive): number | undefined {
     const { store, identity } = this.#options.data
-    const { revision } = store.recorded
+    const { revision } = store.status.recorded
     if (facts.kind !== 'restorable' || facts.clusterId !== identity.clusterId) return undefined
     return facts.revision > revision ? facts.revision : undefined
   }

@@ -54,7 +54,7 @@ export function describeHistory(
   { clusterId, memberId }: { readonly clusterId: bigint; readonly memberId: bigint },
   members: PeerHistory['members'],
 ): PeerHistory {
-  const { bootstrap, ancestry, revision, lastWriteMs, logEnd } = store.recorded
+  const { bootstrap, ancestry, revision, lastWriteMs, logEnd } = store.status.recorded
   return PeerHistory.create({
     memberId,
     origin: bootstrap ? originOf(clusterId, bootstrap) : '',
@@ -63,7 +63,7 @@ export function describeHistory(
     term: logEnd.term,
     revision,
     timeMs: lastWriteMs,
-    hasTopics: store.isPrefixReserved,
+    hasTopics: store.status.isPrefixReserved,
     members,
   })
 }

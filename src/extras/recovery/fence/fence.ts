@@ -76,7 +76,7 @@ export class Fence {
       (this.#backupWait ?? wait).untilDone(this.#sources.ask()),
       wait.untilDone(this.#sources.askPeers()),
     ])
-    if (start.kind === 'force' && store.isForcedStart && recovery?.seed === undefined) {
+    if (start.kind === 'force' && store.status.isForcedStart && recovery?.seed === undefined) {
       const recorded = recordForcedFork(startup, store, this.#sources.forks).then(
         () => this.#watch(store),
         (error: unknown) => environment.logger.warn('failed to record the forced start', { error }),
@@ -114,7 +114,7 @@ export class Fence {
 
   /** Whether the store's history began with a recovery that the backup was not known to have when it was last read. */
   isUnpublished(store: ReplicatedStore): boolean {
-    const fork = decodeAncestry(store.recorded.ancestry)?.at(-1)
+    const fork = decodeAncestry(store.status.recorded.ancestry)?.at(-1)
     if (fork === undefined || fork.replaces.length === 0) return false
     return !this.#sources.published?.some(({ id }) => id === fork.id)
   }
@@ -127,7 +127,7 @@ export class Fence {
   #watch(store: ReplicatedStore): void {
     const { clock } = this.#startup.environment
     const { commit } = store.getRaftStatus()
-    const { index } = store.recorded.logEnd
+    const { index } = store.status.recorded.logEnd
     // A member records a fork while it is alone, and a crash can lose the commit index of that entry.
     const isReplayed = () =>
       store.getRaftStatus().applied >= (this.#peers.recordedMembers.length > 1 ? commit : index)
@@ -143,12 +143,12 @@ export class Fence {
   }
 
   #knowsLaterFork(store: ReplicatedStore): boolean {
-    const sinceMs = decodeAncestry(store.recorded.ancestry)?.at(-1)?.dateMs ?? 0
+    const sinceMs = decodeAncestry(store.status.recorded.ancestry)?.at(-1)?.dateMs ?? 0
     return this.#sources.forks.some(({ dateMs }) => dateMs > sinceMs)
   }
 
   #noteAwaited(store: ReplicatedStore): void {
-    const fork = decodeAncestry(store.recorded.ancestry)?.at(-1)
+    const fork = decodeAncestry(store.status.recorded.ancestry)?.at(-1)
     this.#sources.awaited = fork ? absentMembers(fork) : []
   }
 
@@ -180,8 +180,8 @@ export class Fence {
     const { store } = this.#guarded
     // While a new member replays the log, its data predates the fork and looks replaced.
     // So wait until it has published its version, which it does after catching up.
-    if (store.versionOf(identity.memberId) === undefined) return []
-    const { bootstrap, ancestry: text } = store.recorded
+    if (store.status.versionOf(identity.memberId) === undefined) return []
+    const { bootstrap, ancestry: text } = store.status.recorded
     const origins = bootstrap ? [originOf(identity.clusterId, bootstrap)] : []
     const ancestry = decodeAncestry(text)
     return ancestry ? forks.filter((fork) => isReplaced({ origins, ancestry }, [fork])) : []

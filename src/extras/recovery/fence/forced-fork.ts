@@ -24,8 +24,8 @@ export async function recordForcedFork(
   await wait.untilApplied(store)
   for (const hint of lostWriteWarnings(store.storageStatus().leases > 0, 'reused'))
     logger.warn('the forced start may have lost writes', { hint })
-  const { bootstrap, ancestry, revision, lastWriteMs: timeMs, logEnd } = store.recorded
-  const { index, term } = store.recorded.logEndBeforeForce ?? logEnd
+  const { bootstrap, ancestry, revision, lastWriteMs: timeMs, logEnd } = store.status.recorded
+  const { index, term } = store.status.recorded.logEndBeforeForce ?? logEnd
   const origins = bootstrap ? [originOf(clusterId, bootstrap)] : []
   const end = { index, term, revision, timeMs }
   const parent = withAncestry({ clusterId, origins, memberIds: [], end }, decodeAncestry(ancestry))

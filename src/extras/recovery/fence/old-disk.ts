@@ -63,10 +63,10 @@ export async function holdIfBehindBackup(
 ): Promise<BackupComparison> {
   const { configuration, backupTarget: target, start, store } = opened
   if (!configuration.backups?.continuous || target === undefined) return {}
-  if (start.kind !== 'restart' || store.isForcedStart) return {}
+  if (start.kind !== 'restart' || store.status.isForcedStart) return {}
   await replay(opened)
   // A disk that was in use after a write is no earlier copy of the disk that made it.
-  const usedMs = Math.max(memory.checkedMs, store.recorded.lastWriteMs)
+  const usedMs = Math.max(memory.checkedMs, store.status.recorded.lastWriteMs)
   const found = await readInTime(opened, (signal) => compare(opened, target, usedMs, signal))
   if (found === undefined) return {}
   const outdated = found.missing && holdFor(opened, found.missing)
@@ -77,7 +77,7 @@ export async function holdIfBehindBackup(
 /** @returns the error of a sole voter */
 function holdFor(opened: Opened, { end, lack }: Missing): Error | undefined {
   const { configuration, store } = opened
-  const { logEnd } = store.recorded
+  const { logEnd } = store.status.recorded
   const command = recoverCommand(configuration)
   // Each start of a sole voter adds a term, so its log position proves nothing.
   if (isSoleVoter(opened) && store.getRaftStatus().applied >= logEnd.index) {
@@ -136,7 +136,7 @@ async function replay(opened: Opened): Promise<void> {
     signal?.throwIfAborted()
     fatalErrors.signal.throwIfAborted()
     const { applied, commit } = store.getRaftStatus()
-    if (applied >= (isSoleVoter(opened) ? store.recorded.logEnd.index : commit)) return
+    if (applied >= (isSoleVoter(opened) ? store.status.recorded.logEnd.index : commit)) return
     if (applied > last.applied) last = { applied, atMs: clock.nowMs() }
     else if (clock.nowMs() - last.atMs >= replayStallMs) return
   }
@@ -173,7 +173,7 @@ async function compare(
   const { store } = opened
   const found = await findEnd(opened, target, signal)
   if (found === undefined) return undefined
-  const { revision } = store.recorded
+  const { revision } = store.status.recorded
   const { timeline } = found
   const end = found.tip.position
   if (end.revision < revision) return { timeline }
@@ -194,9 +194,10 @@ async function compare(
 }
 
 async function lacksEntry(opened: Opened, entry: LogPosition): Promise<boolean> {
-  const { recorded, appliedLog } = opened.store
-  if (!isSoleVoter(opened)) return endsBefore(recorded.logEnd, entry)
-  if (entry.index > recorded.logEnd.index) return true
+  const { status, appliedLog } = opened.store
+  const { logEnd } = status.recorded
+  if (!isSoleVoter(opened)) return endsBefore(logEnd, entry)
+  if (entry.index > logEnd.index) return true
   // A start that exits adds an entry too, which may have taken that index.
   return ((await appliedLog?.readTerm(entry.index)) ?? entry.term) !== entry.term
 }
@@ -208,14 +209,14 @@ async function findEnd(
 ): Promise<TimelineTip | undefined> {
   const { dataDirectory, name } = configuration
   const last = dataDirectory && (await readUrls(environment.disk.fileSystem, dataDirectory))
-  const { bootstrap, directories, ancestry } = store.recorded
+  const { bootstrap, directories, ancestry } = store.status.recorded
   const first = bootstrap ? [[bootstrap.memberId, bootstrap.directoryId] as const] : []
   const own = {
     clusterId: identity.clusterId,
     // After a crash, a young cluster's bootstrap record may not be known to be committed.
     directories: [...first, ...directories, ...peers.directory.standing.admitted],
     ancestry: decodeAncestry(ancestry) ?? [],
-    knowsAncestry: store.versionOf(identity.memberId) !== undefined,
+    knowsAncestry: store.status.versionOf(identity.memberId) !== undefined,
     memberName: name,
     places: [placeOf(configuration), ...(last ? [last.holder] : [])].map(placeIdOf),
   }

@@ -50,7 +50,7 @@ export function writerPublication(
   let isDone = false
   return async (signal) => {
     if (isDone) return
-    const forks = decodeAncestry(store.recorded.ancestry) ?? []
+    const forks = decodeAncestry(store.status.recorded.ancestry) ?? []
     const recoveries = forks.filter(({ replaces }) => replaces.length > 0)
     await publish(target, identity.clusterId, recoveries, signal)
     isDone = true

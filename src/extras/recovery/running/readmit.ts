@@ -82,16 +82,16 @@ export function isRemovedCertificate(
   return findDepartedOwner(departedMachines(removed, expected), expected, certificate) !== undefined
 }
 
-export function awaitedMachines({ recorded, cluster }: ReplicatedStore): AwaitedMachines {
-  const fork = decodeAncestry(recorded.ancestry)?.at(-1)
+export function awaitedMachines({ status, cluster }: ReplicatedStore): AwaitedMachines {
+  const fork = decodeAncestry(status.recorded.ancestry)?.at(-1)
   return {
     absent: fork ? absentMembers(withReturned(fork, cluster.members.list())) : [],
     mayReport: fork?.awaited?.members.filter(({ isClosed }) => !isClosed) ?? [],
   }
 }
 
-function expectedIn({ recorded }: ReplicatedStore, members: readonly MemberInfo[]): Machine[] {
-  return expectedMachines(members, decodeAncestry(recorded.ancestry)?.at(-1))
+function expectedIn({ status }: ReplicatedStore, members: readonly MemberInfo[]): Machine[] {
+  return expectedMachines(members, decodeAncestry(status.recorded.ancestry)?.at(-1))
 }
 
 async function readRoster(store: ReplicatedStore, request: JoinRequest): Promise<Roster> {

@@ -104,7 +104,7 @@ export class RecoveryProgress {
   /** Includes returns that the leader has yet to record. */
   get #fork(): Fork | undefined {
     const store = this.#store
-    const fork = store.gate.isOpen ? this.#decode(store.recorded.ancestry).at(-1) : undefined
+    const fork = store.gate.isOpen ? this.#decode(store.status.recorded.ancestry).at(-1) : undefined
     return fork && withReturned(fork, store.cluster.members.list())
   }
 
@@ -133,8 +133,9 @@ export class RecoveryProgress {
           members,
         ),
       )
-    const { cluster, recorded } = this.#store
-    if (amend(recorded.ancestry, cluster.members.list()) === recorded.ancestry) return
+    const { cluster, status } = this.#store
+    const recorded = status.recorded.ancestry
+    if (amend(recorded, cluster.members.list()) === recorded) return
     await withDeadline({ clock: environment.clock, timeoutMs, signal }, (source) =>
       cluster.amendAncestry(amend, source),
     )

@@ -26,11 +26,12 @@ export function recoverySourcesOf(
     isSeeding:
       recovery?.seed?.stage === 'serving' &&
       recovery.seed.source === 'local' &&
-      store.isPrefixReserved,
-    origin: () => store.recorded.bootstrap && originOf(clusterId, store.recorded.bootstrap),
+      store.status.isPrefixReserved,
+    origin: () =>
+      store.status.recorded.bootstrap && originOf(clusterId, store.status.recorded.bootstrap),
     newEpochId: () => toHexId(randomPositiveId(random)),
     absent() {
-      const fork = decodeAncestry(store.recorded.ancestry)?.at(-1)
+      const fork = decodeAncestry(store.status.recorded.ancestry)?.at(-1)
       const members = fork ? absentMembers(withReturned(fork, store.cluster.members.list())) : []
       return members.map(({ id, name }) => name || toHexId(id))
     },
@@ -48,8 +49,8 @@ function backupSourceOf(
   target: Target,
 ): RecoverySources['backup'] {
   const descent = () => ({
-    origins: timelinesOf(identity.clusterId, store.recorded.bootstrap),
-    ancestors: (decodeAncestry(store.recorded.ancestry) ?? []).flatMap(
+    origins: timelinesOf(identity.clusterId, store.status.recorded.bootstrap),
+    ancestors: (decodeAncestry(store.status.recorded.ancestry) ?? []).flatMap(
       ({ parent }) => parent.origins,
     ),
   })

@@ -31,7 +31,7 @@ export class AbsentBrokers {
 
   has(id: bigint): boolean {
     const { store, reaches } = this.#options
-    return !store.wasRemoved(id) && (!reaches(id) || this.#missedMs.has(id))
+    return !store.status.wasRemoved(id) && (!reaches(id) || this.#missedMs.has(id))
   }
 
   /** Whether the damaged replicas can be rebuilt if those on the absent brokers are intact. */
@@ -41,7 +41,7 @@ export class AbsentBrokers {
     impaired: readonly ImpairedReplica[],
   ): boolean {
     const isGone = (id: bigint): boolean =>
-      this.#options.store.wasRemoved(id) ||
+      this.#options.store.status.wasRemoved(id) ||
       impaired.some(({ brokerId, condition }) => brokerId === id && condition !== 'out-of-space')
     const isBeyondRepair = [topic.partitions[partition], topic.moves.get(partition)].some(
       (replicas = []) =>

@@ -90,7 +90,7 @@ export class HealthMonitor {
   summary(): Summary {
     const { metadata, store, reaches } = this.#options
     this.#refreshLocal()
-    const removed = [...metadata.brokers].filter((id) => store.wasRemoved(id))
+    const removed = [...metadata.brokers].filter((id) => store.status.wasRemoved(id))
     const up = new Set([...metadata.online.keys()].filter(reaches))
     const digests = [...this.#reports].map(([id, { digest }]) => `${id}:${digest}`)
     const absent = [...metadata.brokers].filter((id) => this.#absent.has(id))
@@ -309,7 +309,7 @@ export class HealthMonitor {
         for (const state of partitionStates) if (health[state]) reported[state]++
         if (!health.underReplicated) continue
         // A removed member's place stays vacant while every voter has a replica.
-        const kept = replicas.filter((id) => !store.wasRemoved(id))
+        const kept = replicas.filter((id) => !store.status.wasRemoved(id))
         if (kept.length >= voters && kept.every(isUp) && impaired.length === 0)
           reported.underReplicated--
         if (replicas.length < Math.min(wanted, shortest?.replicas ?? wanted))

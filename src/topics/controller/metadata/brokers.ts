@@ -81,7 +81,7 @@ export class Brokers {
     const id = this.#idIn(request)
     const asController = { ...options, caller: topicController }
     const topics = await rangeMetadata(this.#store, prefixRange(folders.topics), asController)
-    if (!this.#store.isPrefixReserved) {
+    if (!this.#store.status.isPrefixReserved) {
       return UnregisterBrokerResponse.create({ header: topics.header })
     }
     const used = topics.kvs.map(decodeTopic).find((topic) => allHostsOf(topic).includes(id))

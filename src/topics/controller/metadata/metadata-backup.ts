@@ -98,7 +98,9 @@ async function follow(
     const events = await watch.next()
     if (events === undefined) return
     // While the prefix is not reserved, puts are user keys. Deletions may come from a reset.
-    const changes = events.filter(({ type }) => store.isPrefixReserved || type !== EventType.PUT)
+    const changes = events.filter(
+      ({ type }) => store.status.isPrefixReserved || type !== EventType.PUT,
+    )
     await database.write(
       changes.map(({ type, kv: { key, value } }) => {
         return { key, value: type === EventType.PUT ? value : undefined }

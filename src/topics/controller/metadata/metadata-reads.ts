@@ -66,9 +66,9 @@ async function ifReserved<Response>(
   emptied: (response: Response) => Response,
 ): Promise<Response> {
   for (;;) {
-    const wasReserved = store.isPrefixReserved
+    const wasReserved = store.status.isPrefixReserved
     const response = await read()
-    if (!store.isPrefixReserved) return emptied(response)
+    if (!store.status.isPrefixReserved) return emptied(response)
     // If the prefix was reserved during the read, the response may be stale.
     if (wasReserved) return response
   }

@@ -180,7 +180,7 @@ export class Metadata {
   /** Uses a linearizable read, so this member never acts on long-stale metadata. */
   async #read(): Promise<void> {
     const { store } = this.#options
-    this.#isReserved = store.isPrefixReserved
+    this.#isReserved = store.status.isPrefixReserved
     const { header, kvs } = await rangeMetadata(store, metadataRange, {
       signal: this.#closing,
       caller: program,
@@ -198,12 +198,12 @@ export class Metadata {
 
   async #watch(): Promise<void> {
     const { store } = this.#options
-    if (store.isPrefixReserved !== this.#isReserved) return
+    if (store.status.isPrefixReserved !== this.#isReserved) return
     const request = { ...metadataRange, startRevision: this.#revision + 1 }
     using watch = new Watch(callsAs(topicController, store), request, { signal: this.#closing })
     for (;;) {
       const events = await watch.next()
-      if (events === undefined || store.isPrefixReserved !== this.#isReserved) return
+      if (events === undefined || store.status.isPrefixReserved !== this.#isReserved) return
       if (this.#isReserved) for (const event of events) this.#apply(event)
       this.#tell(events.at(-1)?.kv.modRevision ?? 0)
     }

@@ -71,7 +71,7 @@ async function forMajority(
   const reaches = (id: bigint) => broker.reaches(id)
   const voters = await brokers.voters(options)
   const wanted = Math.min(replicationFactor, voters.length)
-  const registered = [...broker.metadata.brokers].filter((id) => !store.wasRemoved(id))
+  const registered = [...broker.metadata.brokers].filter((id) => !store.status.wasRemoved(id))
   const isFirst = registered.length === 0
   // Members that joined after the first topic was created are not brokers yet.
   const needsMore =

@@ -130,7 +130,7 @@ function describeLost(
   return new Map(
     lost.map(({ brokerId, name }) => {
       const successor = voters.find((voter) => voter.name === name)?.id
-      return [brokerId, { isForeign: !store.wasRemoved(brokerId), successor }]
+      return [brokerId, { isForeign: !store.status.wasRemoved(brokerId), successor }]
     }),
   )
 }

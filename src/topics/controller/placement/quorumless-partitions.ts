@@ -45,7 +45,7 @@ export class QuorumlessPartitions {
       caller: 'topics/controller/placement/quorumless-partitions.ts',
     })
     this.#limits = new ReplicaLimits(options)
-    this.#isForcing = options.store.isForcedStart
+    this.#isForcing = options.store.status.isForcedStart
     this.#job = startBrokerJob('restarting a partition without a quorum', options, (signal) =>
       this.#restartAll(signal),
     )
@@ -58,7 +58,7 @@ export class QuorumlessPartitions {
 
   /** The partition's brokers that are still members. */
   survivorsOf(topic: TopicMetadata, partition: number): bigint[] {
-    return hostsOf(topic, partition).filter((id) => !this.#options.store.wasRemoved(id))
+    return hostsOf(topic, partition).filter((id) => !this.#options.store.status.wasRemoved(id))
   }
 
   /** Whether only an accepted loss can restart the partition, judging by its metadata. */
@@ -66,12 +66,13 @@ export class QuorumlessPartitions {
     const { store, metadata, isHeld } = this.#options
     if (isHeld(groupIdOf(topic.id, partition))) return false
     const replicas = topic.partitions[partition] ?? []
-    const kept = replicas.filter((id) => !store.wasRemoved(id))
+    const kept = replicas.filter((id) => !store.status.wasRemoved(id))
     // A move may have handed the partition to brokers that are gone.
     const leaderId =
       topic.moves.has(partition) && metadata.leaderOf(topic.name, partition)?.leaderId
     const isLeaderless =
-      !isMajority(kept.length, replicas.length) || (leaderId ? store.wasRemoved(leaderId) : false)
+      !isMajority(kept.length, replicas.length) ||
+      (leaderId ? store.status.wasRemoved(leaderId) : false)
     return isLeaderless && this.#heirOf(topic, partition) === undefined
   }
 
@@ -148,7 +149,7 @@ export class QuorumlessPartitions {
   /** Returns false if a concurrent change got in the way. */
   async #claimAll(signal: CancelSignal): Promise<boolean> {
     const { metadata, store, memberId } = this.#options
-    if (![...metadata.brokers].some((id) => store.wasRemoved(id))) return true
+    if (![...metadata.brokers].some((id) => store.status.wasRemoved(id))) return true
     let isComplete = true
     for (const topic of [...metadata.topics.values()]) {
       const claimed = [...topic.partitions.keys()].filter(

@@ -257,7 +257,7 @@ export class Reconciler {
       for (const [id] of missing) this.#failed(id, 'starting a partition', error)
       return
     }
-    const isOurs = (id: bigint) => members.has(id) || store.wasRemoved(id)
+    const isOurs = (id: bigint) => members.has(id) || store.status.wasRemoved(id)
     const starts: [bigint, Start][] = []
     const runnable = this.#runnable()
     let overload: MetastoreError | undefined

@@ -25,7 +25,7 @@ export async function alterReplicas(
   checkTopic({ name, partitions: stored.partitions.length, replicationFactor })
   await metadata.catchUp(options)
 
-  const registered = [...metadata.brokers].filter((id) => !store.wasRemoved(id))
+  const registered = [...metadata.brokers].filter((id) => !store.status.wasRemoved(id))
   // Members that joined after the first topic was created are not brokers yet.
   const voters = replicationFactor > registered.length ? await brokers.voters(options) : []
   const running = [...new Set([...registered, ...voters])].filter(

@@ -45,9 +45,11 @@ function guard(state) {
     requests: { statusOf: async () => ({}) },
   }
   const store = {
-    recorded: { bootstrap, ancestry: '', logEnd: { index: 10 } },
+    status: {
+      recorded: { bootstrap, ancestry: '', logEnd: { index: 10 } },
+      versionOf: () => state.version,
+    },
     getRaftStatus: () => state,
-    versionOf: () => state.version,
     halt: vi.fn(),
   }
   void new Fence(startup, peers, { onSuperseded: () => {} }, { checkedMs: 0 }).guard(store)
@@ -65,7 +67,7 @@ test.each([
     await clock.advance(3000)
     expect(store.halt).not.toHaveBeenCalled()
     Object.assign(state, caughtUp)
-    store.recorded.ancestry = found
+    store.status.recorded.ancestry = found
     await clock.advance(1000)
     expect(store.halt.mock.calls.length > 0).toBe(found === '')
   }
