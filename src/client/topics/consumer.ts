@@ -252,7 +252,8 @@ export class Consumer<Value> implements AsyncIterableIterator<TopicRecord<Value>
     const reads = SharedReads.of(rpc, clock)
     const describe = () => reads.request(signal, () => reads.calls.describe(topic, signal))
     const { topicId, partitionCount } = await this.#retried(connection, describe)
-    // A restore sets stored offsets back to where it begins to reuse them.
+    // After a restore, new records reuse the offsets of the lost ones. The restore moves the stored
+    // offsets back to the first reused offset, so resuming from them skips no new record.
     const fallbackOf = (partition: number) => this.#stored?.positionOf(partition)
     const reader = new PartitionReader(reads, clock, { topic, topicId }, { fallbackOf })
     this.#storedTopic = { topicId, partitionCount }

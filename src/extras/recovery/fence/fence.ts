@@ -33,7 +33,10 @@ export class Fence {
   #store: ReplicatedStore | undefined
   #backupWait: ClusterWait | undefined
   #askingPeers: Promise<void> | undefined
-  /** The latest fork in the backup that names this history, but has not replaced it. */
+  /**
+   * The latest recovery in the backup that claims to replace this member's history, but is ignored:
+   * this cluster used the backup after that recovery's date, and its marker was not there.
+   */
   #outlived: Fork | undefined
   /** Undefined until the log has any fork that this start adds. */
   #guarded: { readonly store: ReplicatedStore; readonly isReplayed: () => boolean } | undefined

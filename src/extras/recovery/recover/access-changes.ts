@@ -12,7 +12,7 @@ export interface AccessChanges {
   readonly lostUsers: readonly string[]
   /** The users whose password reverts. */
   readonly passwords: readonly string[]
-  /** The users whose roles revert, or the permissions of one of them. */
+  /** The users whose list of roles reverts, or who have a role whose permissions revert. */
   readonly permissions: readonly string[]
   /** The roles that return, disappear or have other permissions. */
   readonly roles: readonly string[]

@@ -135,7 +135,8 @@ export class BackupFeed {
       const page = ExportRecordsResponse.decode(
         await this.#ask(line, { groupId, exportRecords }, signal),
       )
-      // Only the first page shows by itself that it continues what was read before.
+      // A new leader may have different records. Only a first page is checked against the last batch
+      // that was read, so start again from the current position.
       if (!isFirst && this.#leaderRevisionOf(groupId) !== leaderRevision)
         return yield* this.pages(groupId, { ...line, endOffset: offset, last }, signal)
       const batches = [...page.batches]
