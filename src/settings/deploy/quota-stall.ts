@@ -1,14 +1,13 @@
 // Instances that cannot write their reports cannot say so in them, so only the server knows.
 
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
-import { quote } from '../../base/encoding/quoting.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import { RulesService } from '../../wire/generated/services.js'
 import type { InstancesStore } from './follow-instances.js'
 
 const pollMs = 5000
 
-/** Says which quota leaves no room for the reports under `prefix`, if one does. Never throws. */
+/** Returns the prefix whose quota leaves no room for the reports under `prefix`, if any. Never throws. */
 export async function quotaStallOf(
   store: InstancesStore,
   prefix: string,
@@ -19,9 +18,7 @@ export async function quotaStallOf(
   const response = await store
     .call(RulesService.list, request, { signal, repeatable: true })
     .catch(() => undefined)
-  const [full] = response?.fullPrefixes ?? []
-  if (full === undefined) return undefined
-  return `the quota of ${quote(full.toString())} leaves no room for reports and rollout state; root can raise it (metastore quota set PREFIX --bytes SIZE)`
+  return response?.fullPrefixes[0]?.toString()
 }
 
 /** Passes each finding of {@link quotaStallOf} to `onStall`, until `signal` aborts. */
@@ -29,7 +26,7 @@ export async function pollQuotaStall(
   { store, clock }: { readonly store: InstancesStore; readonly clock: Clock },
   prefix: string,
   signal: CancelSignal,
-  onStall: (stall: string) => void,
+  onStall: (fullPrefix: string) => void,
 ): Promise<void> {
   for (;;) {
     await pause(clock, pollMs, signal)

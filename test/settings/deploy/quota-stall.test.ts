@@ -14,7 +14,7 @@ test('a wait hears of a quota that fills up after a failed request, until it is 
   const parts = { store: { call } as never, clock }
   const polling = pollQuotaStall(parts, 'shop/live/', over, (stall) => stalls.push(stall))
   await clock.advance(15_000)
-  expect(stalls).toEqual([expect.stringContaining('the quota of "shop/" leaves no room')])
+  expect(stalls).toEqual(['shop/'])
   over.abort(undefined)
   await polling
   expect(clock.timerCount).toBe(0)

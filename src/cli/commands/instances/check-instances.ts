@@ -9,10 +9,21 @@ import { changeNotesOf } from './change-notes.js'
 import { type Finding, findUndo } from './find-undo.js'
 import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
 import { undoRejected } from './undo-on-reject.js'
-import { checkProblem } from './wait-verdict.js'
+import {
+  describeFailure,
+  describeFate,
+  describeFullQuota,
+  describeNotUndone,
+} from './wait-messages.js'
+import { describeProgress } from './wait-progress.js'
+import { checkSurvey } from './wait-verdict.js'
 import { type Wait, watchInstances } from './watch-instances.js'
 
-export type { Wait }
+export interface WaitRequest extends Omit<Wait, 'onProgress'> {
+  readonly undoOnReject?: boolean | undefined
+  /** Receives what the wait is waiting for, which may not have changed. */
+  readonly onProgress?: ((text: string) => void) | undefined
+}
 
 /** Each takes several reads. */
 const maxUndos = 20
@@ -20,7 +31,7 @@ const maxUndos = 20
 export interface InstancesRequest {
   /** The prefix of the reports, with its trailing separator. */
   readonly prefix: string
-  readonly wait?: Wait | undefined
+  readonly wait?: WaitRequest | undefined
   /** First begins the halted and paused trials again. */
   readonly retry?: boolean | undefined
   /** First makes the stored values stable. */
@@ -57,15 +68,16 @@ export async function checkInstances(
     promoted: promoted?.records.map(({ stable }) => stable.state.revision),
   }
   await onEdited?.(linesOfEdits(edits))
-  const outcome = await watchInstances(store, clock, prefix, wait)
+  const outcome = await watchInstances(store, clock, prefix, wait && withTextProgress(wait, prefix))
   const { survey, disappeared, outage } = outcome
   const findings: Finding[] = []
   for (const rejected of rejectionsOf(survey)) {
-    const options = { store, revision: survey.revision, endpoints }
-    findings.push(findings.length < maxUndos ? await findUndo(rejected, options) : rejected)
+    findings.push(
+      findings.length < maxUndos ? await findUndo(store, rejected, survey.revision) : rejected,
+    )
   }
   const undone = wait?.undoOnReject ? await undoRejected(store, findings, wait.change) : undefined
-  const failure = outcome.failure ?? (check ? checkProblem(survey, prefix) : undefined)
+  const failure = outcome.failure ?? (check ? checkSurvey(survey) : undefined)
   const listing = {
     survey,
     findings,
@@ -76,12 +88,12 @@ export async function checkInstances(
   }
   const notes = outage ? [] : await changeNotesOf(store, findings.slice(0, maxUndos))
   const hasPassed = wait !== undefined && failure === undefined
-  const stall = outage || hasPassed ? undefined : await quotaStallOf(store, prefix)
+  const fullPrefix = outage || hasPassed ? undefined : await quotaStallOf(store, prefix)
   const warnings = [
     ...(promoted?.warnings ?? []),
     ...warningsOf(listing, prefix),
-    outcome.warning ?? [],
-    stall ?? [],
+    outcome.warning ? describeFate(outcome.warning) : [],
+    fullPrefix === undefined ? [] : describeFullQuota(fullPrefix),
     outage ? `the list may be out of date: ${outage}` : [],
   ].flat()
   return {
@@ -90,10 +102,18 @@ export async function checkInstances(
     problems: [
       notes,
       warnings.map((each) => `warning: ${each}`),
-      undone?.problems ?? [],
-      failure ?? [],
+      [...new Set(undone?.problems.map(describeNotUndone))],
+      failure ? describeFailure(failure, survey, prefix) : [],
     ].flat(),
     exitCode: failure === undefined ? 0 : 1,
     undone: undone?.revisions,
+  }
+}
+
+function withTextProgress({ onProgress, ...wait }: WaitRequest, prefix: string): Wait {
+  return {
+    ...wait,
+    onProgress:
+      onProgress && ((progress) => onProgress(describeProgress(progress, prefix, wait.expected))),
   }
 }

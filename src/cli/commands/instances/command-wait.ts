@@ -13,7 +13,7 @@ import {
   checkInstances,
   type InstancesRequest,
   type InstancesResult,
-  type Wait,
+  type WaitRequest,
 } from './check-instances.js'
 import { WaitProgress } from './wait-progress.js'
 
@@ -22,7 +22,7 @@ const defaultTimeoutMs = 300_000
 /** @throws MetastoreError `configuration-invalid` */
 export function waitOf(
   flags: FlagValues<typeof waitFlags> & { readonly wait: boolean },
-): Wait | undefined {
+): WaitRequest | undefined {
   const timeoutMs = new ClientFlags<'timeout'>(flags, {}).duration('timeout') ?? defaultTimeoutMs
   const { expect = '1' } = flags
   if (!/^[1-9]\d{0,8}$/.test(expect)) {

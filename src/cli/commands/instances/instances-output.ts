@@ -11,6 +11,7 @@ import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
 import type { Finding } from './find-undo.js'
+import { undoAdvice, undoCommand } from './undo-advice.js'
 
 /** The table and the JSON have all of them. */
 const maxNames = 3
@@ -74,7 +75,7 @@ function describeRollouts({ instances, fleets }: InstanceSurvey): string[] {
 }
 
 function describeRejection(finding: Finding, listing: Listing): string[] {
-  const { rejection, undo, diagnosis, halt } = finding
+  const { rejection, diagnosis, halt } = finding
   const { key, revision, reason } = rejection
   const subject = key === undefined ? 'the settings' : quote(key)
   const lines = [
@@ -87,7 +88,8 @@ function describeRejection(finding: Finding, listing: Listing): string[] {
   if (halt !== undefined && candidates === undefined && diagnosis?.suspects.length) {
     lines.push('Changed since the stable revision:', ...describeChanges(diagnosis.suspects))
   }
-  if (undo !== undefined) lines.push('command' in undo ? `To undo: ${undo.command}` : undo.advice)
+  const advice = undoAdvice(finding, listing.endpoints)
+  if (advice !== undefined) lines.push(advice)
   lines.push(...describeChanges(candidates ?? []))
   const rollback = rollbackCommand(finding, listing)
   if (rollback !== undefined) {
@@ -137,7 +139,7 @@ function undoneOf(
   { undo }: Finding,
   { undone }: Listing,
 ): { readonly revision: number; readonly by: number } | undefined {
-  if (undo === undefined || !('command' in undo)) return undefined
+  if (undo?.kind !== 'planned') return undefined
   const by = undone?.get(undo.revision)
   return by === undefined ? undefined : { revision: undo.revision, by }
 }
@@ -165,8 +167,8 @@ export function jsonOf(listing: Listing): object {
   )
   const describe = (instance: Instance): object => {
     const { host, pid, prefixes, running } = instance.report
-    const { undo, rejection, halt } = byInstance.get(instance) ?? {}
-    const rejected = halt ? rejection : instance.report.rejected
+    const finding = byInstance.get(instance)
+    const rejected = finding?.halt ? finding.rejection : instance.report.rejected
     const { key, state } = instance
     const fields = { key, host, pid, state, prefixes, revision: running?.revision }
     if (state !== 'rejecting' || rejected === undefined) return fields
@@ -178,7 +180,7 @@ export function jsonOf(listing: Listing): object {
         reason: rejected.reason,
         cause: rejected.cause,
       },
-      undo: undo && 'command' in undo ? undo.command : undefined,
+      undo: finding && undoCommand(finding, listing.endpoints),
     }
   }
   return {
@@ -200,13 +202,13 @@ function jsonOfRollout(fleet: Fleet): object {
 }
 
 function jsonOfFinding(finding: Finding, listing: Listing): object {
-  const { prefixes, rejection, instances, undo, diagnosis, halt } = finding
+  const { prefixes, rejection, instances, diagnosis, halt } = finding
   return {
     prefixes,
     revision: rejection.revision,
     reason: rejection.reason,
     instances: instances.map(({ key }) => key),
-    undo: undo && 'command' in undo ? undo.command : undefined,
+    undo: undoCommand(finding, listing.endpoints),
     undone: undoneOf(finding, listing),
     candidates: candidatesOf(finding),
     rollback: rollbackCommand(finding, listing),

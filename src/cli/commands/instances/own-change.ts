@@ -1,11 +1,9 @@
 // Narrows a wait to the change that a deploy has just written.
 
 import { decodeUtf8 } from '../../../base/encoding/byte-string.js'
-import { quote } from '../../../base/encoding/quoting.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
 import type { PastEntry, ReadPast } from '../../../settings/fleet/settings-changes.js'
 import { type Followed, type InstanceSurvey, scopesOf } from '../../../settings/fleet/survey.js'
-import { listOf } from './instances-output.js'
 
 export interface Change {
   readonly revision: number
@@ -30,27 +28,26 @@ export function followersOf(survey: InstanceSurvey, change: Change): InstanceSur
   }
 }
 
-/** For a survey in which there are instances, but no followers. */
-export function unfollowedProblem(
-  { instances }: InstanceSurvey,
-  change: Change,
-  under: string,
-): string {
-  const followed = [...new Set(instances.flatMap(({ report }) => report.prefixes))]
-  return `no instance follows ${quote(change.prefix)}: those under ${quote(under)} follow ${listOf(followed.map(quote))}; check both prefixes`
-}
-
-/** What has become of a change. */
-export interface Fate {
-  readonly failure?: string
-  readonly warning?: string
-}
+/** What has become of a change, unless it is intact. */
+export type Fate =
+  /** Its revision is compacted, or its prefix may not be read. */
+  | { readonly kind: 'unchecked'; readonly change: Change }
+  /**
+   * Keys are `undone` if they have their previous values again, and `replaced` if they have others.
+   * If the deploy wrote nothing, they are only known to have `changed`.
+   */
+  | {
+      readonly kind: 'undone' | 'replaced' | 'changed'
+      readonly change: Change
+      readonly keys: readonly string[]
+    }
 
 /** Reads the change at once, before a compaction can remove it. The result tells its fate at a later revision. */
 export async function trackChange(
   read: ReadPast,
-  { revision, prefix, wroteNothing }: Change,
-): Promise<(now: number) => Promise<Fate>> {
+  change: Change,
+): Promise<(now: number) => Promise<Fate | undefined>> {
+  const { revision, prefix, wroteNothing } = change
   const valuesAt = async (at: number) => {
     const entries = at < 1 ? [] : await read({ prefix, exact: false }, at)
     return typeof entries === 'string' ? undefined : valuesOf(entries)
@@ -58,31 +55,20 @@ export async function trackChange(
   const [before, after] = await Promise.all([valuesAt(revision - 1), valuesAt(revision)])
   return async (at) => {
     const now = await valuesAt(at)
-    const unchecked = {
-      failure: `cannot check that revision ${revision} still holds, because it is compacted or ${quote(prefix)} may not be read; deploy it again`,
-    }
+    const unchecked: Fate = { kind: 'unchecked', change }
     if (after === undefined || now === undefined) return unchecked
     const keys = [...new Set([...after.keys(), ...now.keys()])]
     const replaced = keys.filter((key) => now.get(key) !== after.get(key))
-    const names = (list: readonly string[]) =>
-      listOf(list.map((key) => quote(decodeUtf8(key) ?? key)))
+    const fate = (kind: 'undone' | 'replaced' | 'changed', list: readonly string[]) =>
+      list.length > 0
+        ? { kind, change, keys: list.map((key) => decodeUtf8(key) ?? key) }
+        : undefined
     // An earlier run of the same deploy may have undone its change.
-    if (wroteNothing && replaced.length > 0) {
-      return {
-        failure: `${names(replaced)} changed during the wait; find out why before you deploy again`,
-      }
-    }
-    if (before === undefined) return replaced.length > 0 ? unchecked : {}
+    if (wroteNothing) return fate('changed', replaced)
+    if (before === undefined) return replaced.length > 0 ? unchecked : undefined
     const own = replaced.filter((key) => before.get(key) !== after.get(key))
     const undone = own.filter((key) => before.get(key) === now.get(key))
-    if (undone.length > 0) {
-      return {
-        failure: `revision ${revision} was undone during the wait, for ${names(undone)}; find out why before you deploy it again`,
-      }
-    }
-    return own.length > 0
-      ? { warning: `a later change has replaced revision ${revision} for ${names(own)}` }
-      : {}
+    return fate('undone', undone) ?? fate('replaced', own)
   }
 }
 

@@ -1,19 +1,28 @@
-import { messageOf } from '../../../base/errors/errors.js'
 import { transferStoreOf } from '../../../client/stored-entries.js'
 import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
 import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
-import type { Finding, UndoCommand } from './find-undo.js'
+import type { Finding, PlannedUndo } from './find-undo.js'
 import type { Change } from './own-change.js'
 
-const doubts = {
-  lost: 'instances that crash or are killed do not prove that the change is at fault',
-  inconclusive: 'the instance that failed was not seen to work with the stable values',
-}
+/** Why a rejected change was not undone. */
+export type NotUndone =
+  /** The trial halted for this cause, which does not prove that the change is bad. */
+  | { readonly kind: 'lost' | 'inconclusive' }
+  | { readonly kind: 'wrote-nothing' | 'uncertain' | 'no-single-undo' }
+  /** The bad change is not the deploy's own. */
+  | { readonly kind: 'other-change'; readonly revision: number }
+  /** A key of the revision has been written since. */
+  | { readonly kind: 'conflict'; readonly revision: number }
+  | {
+      readonly kind: 'write-failed' | 'outcome-unknown'
+      readonly revision: number
+      readonly error: unknown
+    }
 
 export interface Undone {
   /** The new revision, by the revision that it has undone. */
   readonly revisions: ReadonlyMap<number, number>
-  readonly problems: readonly string[]
+  readonly problems: readonly NotUndone[]
 }
 
 /**
@@ -25,34 +34,43 @@ export async function undoRejected(
   findings: readonly Finding[],
   change: Change | undefined,
 ): Promise<Undone> {
-  const undos = new Map<number, UndoCommand>()
-  const problems = new Set<string>()
-  for (const { undo, diagnosis, halt } of findings) {
-    const isCommand = undo !== undefined && 'command' in undo
-    if (halt !== undefined && halt !== 'failed') problems.add(`not undone: ${doubts[halt]}`)
-    else if (change?.wroteNothing) problems.add('not undone: an import undoes only what it wrote')
-    else if (isCommand && change && undo.revision !== change.revision)
-      problems.add(`not undone: the bad change is revision ${undo.revision}, not this one`)
-    else if (isCommand && diagnosis?.isCertain) undos.set(undo.revision, undo)
-    else if (isCommand || diagnosis?.culprit.kind === 'candidates')
-      problems.add('not undone: it is uncertain which change is bad')
-    else problems.add('not undone: no single undo is available')
+  const undos = new Map<number, PlannedUndo>()
+  const problems: NotUndone[] = []
+  for (const finding of findings) {
+    const decision = decideUndo(finding, change)
+    if (decision.kind === 'planned') undos.set(decision.revision, decision)
+    else problems.push(decision)
   }
   const revisions = new Map<number, number>()
   for (const [revision, undo] of undos) {
     const written = await apply(store, undo)
     if (typeof written === 'number') revisions.set(revision, written)
-    else problems.add(written)
+    else problems.push(written)
   }
-  return { revisions, problems: [...problems] }
+  return { revisions, problems }
+}
+
+function decideUndo(
+  { undo, diagnosis, halt }: Finding,
+  change: Change | undefined,
+): PlannedUndo | NotUndone {
+  if (halt !== undefined && halt !== 'failed') return { kind: halt }
+  if (change?.wroteNothing) return { kind: 'wrote-nothing' }
+  if (undo?.kind !== 'planned') {
+    return { kind: diagnosis?.culprit.kind === 'candidates' ? 'uncertain' : 'no-single-undo' }
+  }
+  if (change && undo.revision !== change.revision) {
+    return { kind: 'other-change', revision: undo.revision }
+  }
+  return diagnosis?.isCertain ? undo : { kind: 'uncertain' }
 }
 
 /** Returns the new revision, or the problem. */
 async function apply(
   store: InstancesStore,
-  { revision, plan: { changes, conflicts, unchanged } }: UndoCommand,
-): Promise<number | string> {
-  const conflict = `not undone: a key of revision ${revision} has been written since`
+  { revision, plan: { changes, conflicts, unchanged } }: PlannedUndo,
+): Promise<number | NotUndone> {
+  const conflict: NotUndone = { kind: 'conflict', revision }
   const isIntact = changes.every(({ before }) => (before?.modRevision ?? revision) === revision)
   if (!isIntact || conflicts.length > 0 || unchanged > 0 || changes.length === 0) return conflict
   const transfer = transferStoreOf(store, defaultUndoReason(revision))
@@ -61,8 +79,7 @@ async function apply(
     return await write()
   } catch (error) {
     if (error instanceof WriteConflict) return conflict
-    const outcome =
-      transfer.kindOf(error) === 'unknown' ? 'may or may not be undone' : 'is not undone'
-    return `revision ${revision} ${outcome}: ${messageOf(error)}`
+    const kind = transfer.kindOf(error) === 'unknown' ? 'outcome-unknown' : 'write-failed'
+    return { kind, revision, error }
   }
 }

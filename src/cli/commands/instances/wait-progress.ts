@@ -8,9 +8,23 @@ import { counted, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { namesOf } from './instances-output.js'
+import { describeFullQuota } from './wait-messages.js'
 import { isUnstable } from './wait-verdict.js'
+import type { Progress } from './watch-instances.js'
 
 const defaultColumns = 80
+
+/** @param prefix that of the reports */
+export function describeProgress(progress: Progress, prefix: string, expected: number): string {
+  switch (progress.kind) {
+    case 'instances':
+      return progressOf(progress.survey, progress.missing, prefix, expected)
+    case 'outage':
+      return `waiting: cannot read the reports: ${progress.message}`
+    case 'quota':
+      return `waiting: ${describeFullQuota(progress.prefix)}`
+  }
+}
 
 /** The most important part comes first, because a terminal cuts off the rest. */
 export function progressOf(

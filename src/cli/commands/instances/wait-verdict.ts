@@ -1,64 +1,56 @@
 // Decides from a survey whether a wait is over. It does no I/O.
 
-import { quote } from '../../../base/encoding/quoting.js'
 import { type Fleet, isMember } from '../../../settings/fleet/fleets.js'
-import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
-import { counted } from '../../output/printing.js'
-import { namesOf } from './instances-output.js'
+
+/** What keeps a wait or a check from passing. */
+export type Obstacle =
+  | { readonly kind: 'halted' | 'unstable'; readonly fleet: Fleet }
+  | {
+      readonly kind: 'rejecting' | 'unknown' | 'behind' | 'missing'
+      readonly instances: readonly Instance[]
+    }
+  | { readonly kind: 'too-few'; readonly count: number; readonly expected: number }
+  | { readonly kind: 'nothing-to-check' }
 
 export type Verdict =
-  | { readonly kind: 'passed' }
-  /** The problem of one that is `waiting` is what to say at the timeout. */
-  | { readonly kind: 'failed' | 'waiting'; readonly problem: string }
+  { readonly kind: 'passed' } | { readonly kind: 'failed' | 'waiting'; readonly obstacle: Obstacle }
 
-/** @param missing the instances that have vanished, and for which none makes up */
+/** @param missing the vanished instances that have no replacement */
 export function verdictOf(
   survey: InstanceSurvey,
   missing: readonly Instance[],
   expected: number,
 ): Verdict {
   const { instances, fleets } = survey
-  const some = (state: Instance['state']): string | undefined => {
-    const found = instances.filter((each) => each.state === state)
-    if (found.length === 0) return undefined
-    return `${found.length} of ${counted(instances.length, 'instance')}: ${namesOf(found)}`
+  const inState = (kind: 'rejecting' | 'unknown' | 'behind'): Obstacle | undefined => {
+    const found = instances.filter(({ state }) => state === kind)
+    return found.length > 0 ? { kind, instances: found } : undefined
   }
-  const [rejecting, unknown, behind] = [some('rejecting'), some('unknown'), some('behind')]
-  const failure =
-    haltProblem(survey) ??
-    (rejecting && `the settings are rejected by ${rejecting}`) ??
-    (unknown && `cannot check ${unknown}`)
-  if (failure !== undefined) return { kind: 'failed', problem: failure }
-  const waiting = (problem: string): Verdict => ({
-    kind: 'waiting',
-    problem: `timed out ${problem}`,
-  })
+  const failure = haltOf(survey) ?? inState('rejecting') ?? inState('unknown')
+  if (failure) return { kind: 'failed', obstacle: failure }
+  const waiting = (obstacle: Obstacle): Verdict => ({ kind: 'waiting', obstacle })
   const unstable = fleets.find(isUnstable)
-  if (unstable) return waiting(`before the change was stable: ${summarizeRollout(unstable).text}`)
-  if (missing.length > 0) {
-    return waiting(
-      `waiting for a replacement of ${namesOf(missing)}, which vanished; check whether the change killed it`,
-    )
-  }
-  if (behind) return waiting(`waiting for ${behind}`)
+  if (unstable) return waiting({ kind: 'unstable', fleet: unstable })
+  if (missing.length > 0) return waiting({ kind: 'missing', instances: missing })
+  const behind = inState('behind')
+  if (behind) return waiting(behind)
   const count = instances.length || Number(hasFinishedJob(survey))
-  if (count === 0) return waiting('waiting for an instance')
-  if (count < expected) return waiting(`with ${count} of ${expected} expected instances current`)
+  if (count === 0 || count < expected) return waiting({ kind: 'too-few', count, expected })
   return { kind: 'passed' }
 }
 
-/** The failure of `--check`. */
-export function checkProblem(survey: InstanceSurvey, prefix: string): string | undefined {
+/** A check passes unless a trial is halted, or there is nothing to check. */
+export function checkSurvey(survey: InstanceSurvey): Obstacle | undefined {
   const { instances, departed, fleets } = survey
   return instances.length + departed.length + fleets.length === 0
-    ? `nothing to check: ${quote(prefix)} has no reports and no rollout state; check the prefix`
-    : haltProblem(survey)
+    ? { kind: 'nothing-to-check' }
+    : haltOf(survey)
 }
 
-function haltProblem({ fleets }: InstanceSurvey): string | undefined {
-  const halted = fleets.find(({ standing }) => standing === 'halted')
-  return halted && `the rollout has failed: ${summarizeRollout(halted).text}`
+function haltOf({ fleets }: InstanceSurvey): Obstacle | undefined {
+  const fleet = fleets.find(({ standing }) => standing === 'halted')
+  return fleet && { kind: 'halted', fleet }
 }
 
 export function isUnstable({ standing }: Fleet): boolean {

@@ -8,27 +8,44 @@ import { followInstances, type InstancesStore } from '../../../settings/deploy/f
 import { pollQuotaStall } from '../../../settings/deploy/quota-stall.js'
 import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { pastOf } from './find-undo.js'
-import { type Change, followersOf, trackChange, unfollowedProblem } from './own-change.js'
-import { progressOf } from './wait-progress.js'
-import { verdictOf } from './wait-verdict.js'
+import { type Change, type Fate, followersOf, trackChange } from './own-change.js'
+import { type Obstacle, verdictOf } from './wait-verdict.js'
 
 export interface Wait {
   readonly timeoutMs: number
   /** The fewest instances that must be current. */
   readonly expected: number
-  readonly undoOnReject?: boolean | undefined
   /** Waits for this write, and only for the instances that follow its prefix. */
   readonly change?: Change | undefined
   /** Receives what the wait is waiting for, which may not have changed. */
-  readonly onProgress?: ((text: string) => void) | undefined
+  readonly onProgress?: ((progress: Progress) => void) | undefined
 }
+
+export type Progress =
+  | {
+      readonly kind: 'instances'
+      readonly survey: InstanceSurvey
+      /** The vanished instances that have no replacement. */
+      readonly missing: readonly Instance[]
+    }
+  | { readonly kind: 'outage'; readonly message: string }
+  /** The quota of this prefix leaves no room for the reports. */
+  | { readonly kind: 'quota'; readonly prefix: string }
+
+/** Why a wait has failed or timed out. */
+export type WaitFailure =
+  | Obstacle
+  | Fate
+  /** There are instances, but none follows the change. */
+  | { readonly kind: 'unfollowed'; readonly change: Change }
 
 export interface Outcome {
   readonly survey: InstanceSurvey
   /** The instances that are gone without having left cleanly. */
   readonly disappeared: readonly Instance[]
-  readonly failure?: string | undefined
-  readonly warning?: string | undefined
+  readonly failure?: WaitFailure | undefined
+  /** A later change has replaced the deploy's own, which does not fail the wait. */
+  readonly warning?: Fate | undefined
   /** Set if the wait ended in an outage, so that the survey may be out of date. */
   readonly outage?: string | undefined
 }
@@ -43,13 +60,13 @@ export async function watchInstances(
   const timedOut = new CancelSource()
   const timer = wait && clock.schedule(wait.timeoutMs, () => timedOut.abort(undefined))
   // A survey can still be judged after the timeout.
-  const onProgress = (text: string) => timedOut.aborted || wait?.onProgress?.(text)
-  const judge = wait && judgeOf(store, prefix, { ...wait, onProgress })
+  const onProgress = (progress: Progress) => timedOut.aborted || wait?.onProgress?.(progress)
+  const judge = wait && judgeOf(store, { ...wait, onProgress })
   let last: Outcome | undefined
   let outage: string | undefined
   const onOutage = (error: unknown): void => {
     outage = messageOf(error)
-    onProgress(`waiting: cannot read the reports: ${outage}`)
+    onProgress({ kind: 'outage', message: outage })
   }
   const onSurvey = async (survey: InstanceSurvey): Promise<boolean> => {
     const { isOver, ...outcome } = (await judge?.(survey)) ?? {
@@ -63,7 +80,9 @@ export async function watchInstances(
   }
   const over = new CancelSource()
   if (wait?.onProgress) {
-    void pollQuotaStall({ store, clock }, prefix, over, (stall) => onProgress(`waiting: ${stall}`))
+    void pollQuotaStall({ store, clock }, prefix, over, (full) =>
+      onProgress({ kind: 'quota', prefix: full }),
+    )
   }
   try {
     await followInstances({
@@ -87,7 +106,6 @@ export async function watchInstances(
 /** The result takes each survey, and returns the outcome in case it is the last. */
 function judgeOf(
   store: InstancesStore,
-  prefix: string,
   { change, expected, onProgress }: Wait,
 ): (survey: InstanceSurvey) => Promise<Outcome & { readonly isOver: boolean }> {
   const attendance = new Attendance(store)
@@ -98,7 +116,7 @@ function judgeOf(
     // A record stands for a fleet that is down, which the change may repair.
     isFollowed ||= survey.instances.length > 0 || survey.fleets.length > 0
     if (change && !isFollowed && all.instances.length > 0) {
-      const failure = unfollowedProblem(all, change, prefix)
+      const failure: WaitFailure = { kind: 'unfollowed', change }
       return { survey: all, disappeared: [], failure, isOver: true }
     }
     if (change) fateAt ??= await trackChange(pastOf(store), change)
@@ -106,9 +124,12 @@ function judgeOf(
     const { missing, vanished: disappeared } = attendance
     const verdict = verdictOf(survey, missing, expected)
     if (verdict.kind === 'passed') {
-      return { survey, disappeared, ...(await fateAt?.(survey.revision)), isOver: true }
+      const fate = await fateAt?.(survey.revision)
+      return fate?.kind === 'replaced'
+        ? { survey, disappeared, warning: fate, isOver: true }
+        : { survey, disappeared, failure: fate, isOver: true }
     }
-    if (verdict.kind === 'waiting') onProgress?.(progressOf(survey, missing, prefix, expected))
-    return { survey, disappeared, failure: verdict.problem, isOver: verdict.kind === 'failed' }
+    if (verdict.kind === 'waiting') onProgress?.({ kind: 'instances', survey, missing })
+    return { survey, disappeared, failure: verdict.obstacle, isOver: verdict.kind === 'failed' }
   }
 }

@@ -11,7 +11,7 @@ import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { printedCommand } from '../../output/printed-command.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import type { InstancesResult, Wait } from '../instances/check-instances.js'
+import type { InstancesResult, WaitRequest } from '../instances/check-instances.js'
 import { checkWithProgress, waitOf } from '../instances/command-wait.js'
 import { listOf } from '../instances/instances-output.js'
 import { watchInstances } from '../instances/watch-instances.js'
@@ -28,7 +28,7 @@ export interface Imported {
 export class ImportWait {
   /** The prefix of the reports. */
   readonly #prefix: string
-  readonly #wait: Wait
+  readonly #wait: WaitRequest
   readonly #flags: Subcommand<'import'>['flags']
   readonly #process: CommandProcess
 
@@ -48,7 +48,7 @@ export class ImportWait {
 
   private constructor(
     prefix: string,
-    wait: Wait,
+    wait: WaitRequest,
     flags: Subcommand<'import'>['flags'],
     process: CommandProcess,
   ) {
