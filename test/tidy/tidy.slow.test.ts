@@ -71,7 +71,7 @@ const mayImport: Record<string, readonly string[]> = {
     'net/tls',
     'wire',
   ],
-  settings: ['client', 'client/concurrency', 'transfer/keys', 'wire'],
+  settings: ['client', 'client/concurrency', 'transfer', 'transfer/keys', 'wire'],
   'store/engine': [],
   'store/mvcc': ['store/engine', 'wire'],
   'store/watch': ['store/mvcc', 'wire'],

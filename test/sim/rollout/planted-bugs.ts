@@ -1,5 +1,5 @@
 import { vi } from 'vitest'
-import * as verdicts from '../../../src/cli/commands/instances/wait-verdict.js'
+import * as verdicts from '../../../src/settings/deploy/wait-verdict.js'
 import * as admission from '../../../src/settings/fleet/admission.js'
 import * as decisions from '../../../src/settings/fleet/reconcile.js'
 import { Checkup } from '../../../src/settings/rollout/checkup.js'

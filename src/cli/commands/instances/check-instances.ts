@@ -2,13 +2,15 @@
 
 import type { Clock } from '../../../base/time/clock.js'
 import { promoteStored, retryTrials } from '../../../settings/deploy/edit-records.js'
+import { type Finding, findUndo } from '../../../settings/deploy/find-undo.js'
 import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
 import { quotaStallOf } from '../../../settings/deploy/quota-stall.js'
+import { undoRejected } from '../../../settings/deploy/undo-on-reject.js'
+import { checkSurvey } from '../../../settings/deploy/wait-verdict.js'
+import { type Wait, watchInstances } from '../../../settings/deploy/watch-instances.js'
 import { rejectionsOf } from '../../../settings/fleet/rejections.js'
 import { changeNotesOf } from './change-notes.js'
-import { type Finding, findUndo } from './find-undo.js'
 import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
-import { undoRejected } from './undo-on-reject.js'
 import {
   describeFailure,
   describeFate,
@@ -16,8 +18,6 @@ import {
   describeNotUndone,
 } from './wait-messages.js'
 import { describeProgress } from './wait-progress.js'
-import { checkSurvey } from './wait-verdict.js'
-import { type Wait, watchInstances } from './watch-instances.js'
 
 export interface WaitRequest extends Omit<Wait, 'onProgress'> {
   readonly undoOnReject?: boolean | undefined

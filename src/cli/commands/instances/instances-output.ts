@@ -2,6 +2,7 @@
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import { advise } from '../../../domain/remedies/advise.js'
+import type { Finding } from '../../../settings/deploy/find-undo.js'
 import type { ChangeSummary } from '../../../settings/fleet/diagnosis.js'
 import { type Fleet, loneInstances, loneWarning } from '../../../settings/fleet/fleets.js'
 import { invalidValuesReason } from '../../../settings/fleet/member-status.js'
@@ -10,7 +11,6 @@ import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
-import type { Finding } from './find-undo.js'
 import { undoAdvice, undoCommand } from './undo-advice.js'
 
 /** The table and the JSON have all of them. */

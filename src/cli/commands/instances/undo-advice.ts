@@ -1,8 +1,8 @@
 // Says how to undo a rejected change, or what to do instead.
 
 import { messageOf } from '../../../base/errors/errors.js'
+import type { Finding } from '../../../settings/deploy/find-undo.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
-import type { Finding } from './find-undo.js'
 
 const fixedAdvice = {
   uncertain: 'It is uncertain which change is at fault. Undo the bad one among these:',

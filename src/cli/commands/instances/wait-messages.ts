@@ -2,13 +2,13 @@
 
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
+import type { Fate } from '../../../settings/deploy/own-change.js'
+import type { NotUndone } from '../../../settings/deploy/undo-on-reject.js'
+import type { WaitFailure } from '../../../settings/deploy/watch-instances.js'
 import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { counted } from '../../output/printing.js'
 import { listOf, namesOf } from './instances-output.js'
-import type { Fate } from './own-change.js'
-import type { NotUndone } from './undo-on-reject.js'
-import type { WaitFailure } from './watch-instances.js'
 
 /** @param prefix that of the reports */
 export function describeFailure(

@@ -2,6 +2,8 @@
 
 import { escapeControls, quote } from '../../../base/encoding/quoting.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
+import { isUnstable } from '../../../settings/deploy/wait-verdict.js'
+import type { Progress } from '../../../settings/deploy/watch-instances.js'
 import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
 import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { counted, printProblem } from '../../output/printing.js'
@@ -9,8 +11,6 @@ import { ProgressLine } from '../../output/progress-line.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { namesOf } from './instances-output.js'
 import { describeFullQuota } from './wait-messages.js'
-import { isUnstable } from './wait-verdict.js'
-import type { Progress } from './watch-instances.js'
 
 const defaultColumns = 80
 

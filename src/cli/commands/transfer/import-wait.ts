@@ -5,6 +5,7 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
+import { watchInstances } from '../../../settings/deploy/watch-instances.js'
 import type { Followed, InstanceSurvey } from '../../../settings/fleet/survey.js'
 import { type ImportFile, type ImportPlan, plannedKeys } from '../../../transfer/index.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
@@ -14,7 +15,6 @@ import type { CommandProcess } from '../../serve/serve.js'
 import type { InstancesResult, WaitRequest } from '../instances/check-instances.js'
 import { checkWithProgress, waitOf } from '../instances/command-wait.js'
 import { listOf } from '../instances/instances-output.js'
-import { watchInstances } from '../instances/watch-instances.js'
 
 export interface Imported {
   readonly file: ImportFile

@@ -1,14 +1,14 @@
 // Follows the instances until a wait is over.
 
-import { CancelSource } from '../../../base/async/cancel-signal.js'
-import { messageOf } from '../../../base/errors/errors.js'
-import type { Clock } from '../../../base/time/clock.js'
-import { Attendance } from '../../../settings/deploy/attendance.js'
-import { followInstances, type InstancesStore } from '../../../settings/deploy/follow-instances.js'
-import { pollQuotaStall } from '../../../settings/deploy/quota-stall.js'
-import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
+import { CancelSource } from '../../base/async/cancel-signal.js'
+import { messageOf } from '../../base/errors/errors.js'
+import type { Clock } from '../../base/time/clock.js'
+import type { Instance, InstanceSurvey } from '../fleet/survey.js'
+import { Attendance } from './attendance.js'
 import { pastOf } from './find-undo.js'
+import { followInstances, type InstancesStore } from './follow-instances.js'
 import { type Change, type Fate, followersOf, trackChange } from './own-change.js'
+import { pollQuotaStall } from './quota-stall.js'
 import { type Obstacle, verdictOf } from './wait-verdict.js'
 
 export interface Wait {

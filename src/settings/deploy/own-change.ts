@@ -1,9 +1,9 @@
 // Narrows a wait to the change that a deploy has just written.
 
-import { decodeUtf8 } from '../../../base/encoding/byte-string.js'
-import { belongsToClient } from '../../../domain/keys/client-keys.js'
-import type { PastEntry, ReadPast } from '../../../settings/fleet/settings-changes.js'
-import { type Followed, type InstanceSurvey, scopesOf } from '../../../settings/fleet/survey.js'
+import { decodeUtf8 } from '../../base/encoding/byte-string.js'
+import { belongsToClient } from '../../domain/keys/client-keys.js'
+import type { PastEntry, ReadPast } from '../fleet/settings-changes.js'
+import { type Followed, type InstanceSurvey, scopesOf } from '../fleet/survey.js'
 
 export interface Change {
   readonly revision: number

@@ -1,7 +1,7 @@
 // Decides from a survey whether a wait is over. It does no I/O.
 
-import { type Fleet, isMember } from '../../../settings/fleet/fleets.js'
-import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
+import { type Fleet, isMember } from '../fleet/fleets.js'
+import type { Instance, InstanceSurvey } from '../fleet/survey.js'
 
 /** What keeps a wait or a check from passing. */
 export type Obstacle =

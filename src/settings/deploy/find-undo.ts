@@ -1,16 +1,16 @@
 // Turns the diagnosis of a rejection into an undo, which is checked against the undo's own plan.
 // It only reads.
 
-import { hasCode } from '../../../base/errors/errors.js'
-import { readPages } from '../../../client/concurrency/index.js'
-import { findSkipped } from '../../../client/find-skipped.js'
-import { entryOf } from '../../../client/stored-entries.js'
-import { readUndoPlan } from '../../../client/undo-reading.js'
-import { type InstancesStore, rangeOfScope } from '../../../settings/deploy/follow-instances.js'
-import { type Diagnosis, diagnose } from '../../../settings/fleet/diagnosis.js'
-import type { Rejected } from '../../../settings/fleet/rejections.js'
-import type { PastEntry, ReadPast } from '../../../settings/fleet/settings-changes.js'
-import { UndoError, type UndoPlan } from '../../../transfer/index.js'
+import { hasCode } from '../../base/errors/errors.js'
+import { readPages } from '../../client/concurrency/index.js'
+import { findSkipped } from '../../client/find-skipped.js'
+import { entryOf } from '../../client/stored-entries.js'
+import { readUndoPlan } from '../../client/undo-reading.js'
+import { UndoError, type UndoPlan } from '../../transfer/index.js'
+import { type Diagnosis, diagnose } from '../fleet/diagnosis.js'
+import type { Rejected } from '../fleet/rejections.js'
+import type { PastEntry, ReadPast } from '../fleet/settings-changes.js'
+import { type InstancesStore, rangeOfScope } from './follow-instances.js'
 
 export interface PlannedUndo {
   readonly kind: 'planned'

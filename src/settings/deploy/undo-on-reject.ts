@@ -1,7 +1,7 @@
-import { transferStoreOf } from '../../../client/stored-entries.js'
-import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
-import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../../transfer/index.js'
+import { transferStoreOf } from '../../client/stored-entries.js'
+import { defaultUndoReason, prepareAtomicWrite, WriteConflict } from '../../transfer/index.js'
 import type { Finding, PlannedUndo } from './find-undo.js'
+import type { InstancesStore } from './follow-instances.js'
 import type { Change } from './own-change.js'
 
 /** Why a rejected change was not undone. */
