@@ -2,8 +2,6 @@ export type { ArchiveSummary } from '../domain/problems/archive-summary.js'
 export type { Problem } from '../domain/problems/kinds.js'
 export type { Config, ConfigChange, ConfigOptions } from '../settings/config/config.js'
 export type { RollingConfigOptions } from '../settings/config/rolling-options.js'
-export { LivePrefixes } from '../settings/source/live-prefixes.js'
-export type { PrefixEntry, PrefixSnapshot } from '../settings/source/prefix-snapshot.js'
 export {
   type Change,
   type Client,

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { escapeControls } from '../../base/encoding/quoting.js'
-import type { Instance } from '../../settings/fleet/survey.js'
+import type { Instance } from '../../settings/fleet/index.js'
 import type { Bytes } from '../base/bytes.js'
 import { useMediaQuery } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'

@@ -1,8 +1,7 @@
 // Finds the instances that follow a key or a folder. A setting does not say where its instances
 // report, so the reports are looked for among the leased keys that the user can read.
 
-import { reportFolderOf } from '../../settings/fleet/fleets.js'
-import type { Followed, InstanceSurvey } from '../../settings/fleet/survey.js'
+import { type Followed, type InstanceSurvey, reportFolderOf } from '../../settings/fleet/index.js'
 import { type Bytes, bytesOf, fromBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useRedraw, useRepeated, useSurroundings } from '../base/hooks.js'

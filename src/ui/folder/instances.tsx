@@ -1,9 +1,12 @@
 // Shows instance reports. All text in a report is untrusted.
 
 import { escapeControls } from '../../base/encoding/quoting.js'
-import type { InstanceState } from '../../settings/fleet/instance-state.js'
-import { rejectionsOf } from '../../settings/fleet/rejections.js'
-import type { Instance, InstanceSurvey } from '../../settings/fleet/survey.js'
+import {
+  type Instance,
+  type InstanceState,
+  type InstanceSurvey,
+  rejectionsOf,
+} from '../../settings/fleet/index.js'
 import { formatCount } from '../base/format.js'
 import { useRollback } from '../history/use-rollback.js'
 import type { Followers } from './followers.js'

@@ -1,17 +1,18 @@
 import { parseSkipped } from '../../base/errors/skipped-revisions.js'
 import { isRecordKey } from '../../domain/keys/client-keys.js'
-import { markOf, parseReport } from '../../settings/fleet/instance-report.js'
-import type { ReadPast } from '../../settings/fleet/settings-changes.js'
 import {
   checkScopeCount,
   type Followed,
   type InstanceSurvey,
+  markOf,
+  parseReport,
+  type ReadPast,
   type ReportEntry,
   readReports,
   type Scope,
   type SettingEntry,
   Surveyor,
-} from '../../settings/fleet/survey.js'
+} from '../../settings/fleet/index.js'
 import { type Bytes, bytesOf, fromBase64, prefixRange, textOf, toBase64 } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import type { RangeResponse } from '../base/messages.js'

@@ -1,8 +1,7 @@
 // Says what is rejected, and which change is at fault. All text in a report or a record is untrusted.
 
 import { escapeControls, excerpt, shellWord } from '../../base/encoding/quoting.js'
-import { type ChangeSummary, diagnose } from '../../settings/fleet/diagnosis.js'
-import type { Rejected } from '../../settings/fleet/rejections.js'
+import { type ChangeSummary, diagnose, type Rejected } from '../../settings/fleet/index.js'
 import { shown, textOf } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'

@@ -1,8 +1,7 @@
 // Shows a fleet's stable revision and its trial. All text in a record is untrusted.
 
 import { escapeControls, excerpt } from '../../base/encoding/quoting.js'
-import type { Fleet } from '../../settings/fleet/fleets.js'
-import { summarizeRollout } from '../../settings/fleet/rollout-summary.js'
+import { type Fleet, summarizeRollout } from '../../settings/fleet/index.js'
 
 export function RolloutLine({ fleet }: { readonly fleet: Fleet }) {
   const { prefixes, standing, trial, text } = summarizeRollout(fleet)

@@ -2,10 +2,14 @@
 // long after their change.
 
 import { hasCode } from '../../../base/errors/errors.js'
-import { type InstancesStore, rangeOfScope } from '../../../settings/deploy/follow-instances.js'
-import type { Rejected } from '../../../settings/fleet/rejections.js'
-import { scopesOf } from '../../../settings/fleet/survey.js'
-import { findChangeRevision, lastPutOf } from '../../../settings/source/change-revision.js'
+import {
+  findChangeRevision,
+  type InstancesStore,
+  lastPutOf,
+  type Rejected,
+  rangeOfScope,
+  scopesOf,
+} from '../../../settings/index.js'
 
 /** Names the change behind each rejection, if its revision is another. */
 export async function changeNotesOf(

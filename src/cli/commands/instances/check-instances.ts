@@ -1,14 +1,19 @@
 // What `metastore instances` does, apart from parsing and printing.
 
 import type { Clock } from '../../../base/time/clock.js'
-import { promoteStored, retryTrials } from '../../../settings/deploy/edit-records.js'
-import { type Finding, findUndo } from '../../../settings/deploy/find-undo.js'
-import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
-import { quotaStallOf } from '../../../settings/deploy/quota-stall.js'
-import { undoRejected } from '../../../settings/deploy/undo-on-reject.js'
-import { checkSurvey } from '../../../settings/deploy/wait-verdict.js'
-import { type Wait, watchInstances } from '../../../settings/deploy/watch-instances.js'
-import { rejectionsOf } from '../../../settings/fleet/rejections.js'
+import {
+  checkSurvey,
+  type Finding,
+  findUndo,
+  type InstancesStore,
+  promoteStored,
+  quotaStallOf,
+  rejectionsOf,
+  retryTrials,
+  undoRejected,
+  type Wait,
+  watchInstances,
+} from '../../../settings/index.js'
 import { changeNotesOf } from './change-notes.js'
 import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
 import {

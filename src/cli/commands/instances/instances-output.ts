@@ -2,13 +2,18 @@
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
 import { advise } from '../../../domain/remedies/advise.js'
-import type { Finding } from '../../../settings/deploy/find-undo.js'
-import type { ChangeSummary } from '../../../settings/fleet/diagnosis.js'
-import { type Fleet, loneInstances, loneWarning } from '../../../settings/fleet/fleets.js'
-import { invalidValuesReason } from '../../../settings/fleet/member-status.js'
-import type { Failure } from '../../../settings/fleet/rollout-record.js'
-import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
-import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
+import {
+  type ChangeSummary,
+  type Failure,
+  type Finding,
+  type Fleet,
+  type Instance,
+  type InstanceSurvey,
+  invalidValuesReason,
+  loneInstances,
+  loneWarning,
+  summarizeRollout,
+} from '../../../settings/index.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 import { formatTable } from '../../output/printing.js'
 import { undoAdvice, undoCommand } from './undo-advice.js'

@@ -1,7 +1,7 @@
 // Says how to undo a rejected change, or what to do instead.
 
 import { messageOf } from '../../../base/errors/errors.js'
-import type { Finding } from '../../../settings/deploy/find-undo.js'
+import type { Finding } from '../../../settings/index.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 
 const fixedAdvice = {

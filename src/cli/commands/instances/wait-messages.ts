@@ -2,11 +2,14 @@
 
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
-import type { Fate } from '../../../settings/deploy/own-change.js'
-import type { NotUndone } from '../../../settings/deploy/undo-on-reject.js'
-import type { WaitFailure } from '../../../settings/deploy/watch-instances.js'
-import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
-import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
+import {
+  type Fate,
+  type Instance,
+  type InstanceSurvey,
+  type NotUndone,
+  summarizeRollout,
+  type WaitFailure,
+} from '../../../settings/index.js'
 import { counted } from '../../output/printing.js'
 import { listOf, namesOf } from './instances-output.js'
 

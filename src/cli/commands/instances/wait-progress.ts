@@ -2,10 +2,13 @@
 
 import { escapeControls, quote } from '../../../base/encoding/quoting.js'
 import type { Clock, Timer } from '../../../base/time/clock.js'
-import { isUnstable } from '../../../settings/deploy/wait-verdict.js'
-import type { Progress } from '../../../settings/deploy/watch-instances.js'
-import { summarizeRollout } from '../../../settings/fleet/rollout-summary.js'
-import type { Instance, InstanceSurvey } from '../../../settings/fleet/survey.js'
+import {
+  type Instance,
+  type InstanceSurvey,
+  isUnstable,
+  type Progress,
+  summarizeRollout,
+} from '../../../settings/index.js'
 import { counted, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import type { CommandProcess } from '../../serve/serve.js'

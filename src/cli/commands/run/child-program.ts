@@ -5,7 +5,7 @@ import { spawn } from 'cross-spawn'
 import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { sleep } from '../../../base/time/timers.js'
-import { type Environment, type Program, stopRequests } from '../../../settings/run/supervisor.js'
+import { type Environment, type Program, stopRequests } from '../../../settings/index.js'
 import { isForeground, listProcesses } from './process-table.js'
 import { ProcessTree } from './process-tree.js'
 

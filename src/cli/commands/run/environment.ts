@@ -1,8 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
-import type { PrefixSnapshot } from '../../../client/index.js'
-import type { Environment } from '../../../settings/run/supervisor.js'
-import { loadsCode } from '../../../settings/run/unsafe-variables.js'
+import { type Environment, loadsCode, type PrefixSnapshot } from '../../../settings/index.js'
 import { fromText } from '../../../transfer/index.js'
 import {
   belongsTo,

@@ -1,25 +1,28 @@
 import { messageOf } from '../../../base/errors/errors.js'
 import type { Clock } from '../../../base/time/clock.js'
 import type { StoreCalls } from '../../../client/index.js'
-import { LivePrefixes, type PrefixSnapshot } from '../../../client/index.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
-import { Follower } from '../../../settings/rollout/follower.js'
-import { type Probe, type Readiness, readinessOf } from '../../../settings/rollout/readiness.js'
-import { ProbeCommand } from '../../../settings/run/probe-command.js'
 import {
+  type CacheStorage,
   changedNames,
-  type Environment,
-  type OnChange,
-  type Program,
-  Supervisor,
-} from '../../../settings/run/supervisor.js'
-import {
   changeRevisionOf,
+  type Departure,
+  type Environment,
+  Follower,
+  type Identity,
+  LivePrefixes,
+  type Objection,
+  type OnChange,
+  objectionOf,
+  type PrefixSnapshot,
+  type Probe,
+  ProbeCommand,
+  type Program,
+  type Readiness,
+  readinessOf,
+  Supervisor,
   unusableValuesWarning,
-} from '../../../settings/source/change-revision.js'
-import type { Objection } from '../../../settings/source/report-tracker.js'
-import { type Departure, type Identity, objectionOf } from '../../../settings/source/reporter.js'
-import type { CacheStorage } from '../../../settings/source/snapshot-cache.js'
+} from '../../../settings/index.js'
 import {
   caseWarnings,
   describeProblems,

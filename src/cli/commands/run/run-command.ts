@@ -3,10 +3,13 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { maskOutput } from '../../../domain/keys/secrets.js'
-import type { Probe } from '../../../settings/rollout/readiness.js'
-import type { Environment, OnChange } from '../../../settings/run/supervisor.js'
-import { newIdentity } from '../../../settings/source/reporter.js'
-import { cacheFileAt } from '../../../settings/source/snapshot-cache.js'
+import {
+  cacheFileAt,
+  type Environment,
+  newIdentity,
+  type OnChange,
+  type Probe,
+} from '../../../settings/index.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { alteredVariables } from '../../altered-text.js'
 import { printProblem } from '../../output/printing.js'

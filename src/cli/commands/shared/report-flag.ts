@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../../../base/time/clock.js'
 import { ProcessRef } from '../../../base/time/process-ref.js'
 import type { StoreCalls } from '../../../client/index.js'
 import type { Rpc } from '../../../client/transport/rpc.js'
-import { type Identity, Reporter } from '../../../settings/source/reporter.js'
+import { type Identity, Reporter } from '../../../settings/index.js'
 import { printProblem } from '../../output/printing.js'
 import type { CommandProcess } from '../../serve/serve.js'
 

@@ -6,13 +6,13 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../../base/errors/errors.js'
 import { isError } from '../../../base/runtime/realm.js'
 import { systemClock as clock } from '../../../base/time/clock.js'
+import type { RemoteStore } from '../../../client/index.js'
 import {
   LivePrefixes,
   type PrefixEntry,
   type PrefixSnapshot,
-  type RemoteStore,
-} from '../../../client/index.js'
-import type { Reporter } from '../../../settings/source/reporter.js'
+  type Reporter,
+} from '../../../settings/index.js'
 import type { StoredEntry } from '../../../transfer/index.js'
 import { alteredVariables, rejectAlteredVariables } from '../../altered-text.js'
 import { type Preview, printPreview } from '../../output/dry-run.js'

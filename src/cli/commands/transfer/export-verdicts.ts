@@ -1,6 +1,9 @@
-import type { PrefixSnapshot } from '../../../client/index.js'
-import type { Objection } from '../../../settings/source/report-tracker.js'
-import { objectionOf, type Reporter } from '../../../settings/source/reporter.js'
+import {
+  type Objection,
+  objectionOf,
+  type PrefixSnapshot,
+  type Reporter,
+} from '../../../settings/index.js'
 import { ExpansionError } from '../../../transfer/keys/index.js'
 import { MissingKeysError } from './export-content.js'
 import type { Verdicts } from './file-updater.js'

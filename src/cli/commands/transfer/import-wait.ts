@@ -4,9 +4,12 @@ import { type ByteString, decodeUtf8, fromText } from '../../../base/encoding/by
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
-import type { InstancesStore } from '../../../settings/deploy/follow-instances.js'
-import { watchInstances } from '../../../settings/deploy/watch-instances.js'
-import type { Followed, InstanceSurvey } from '../../../settings/fleet/survey.js'
+import {
+  type Followed,
+  type InstanceSurvey,
+  type InstancesStore,
+  watchInstances,
+} from '../../../settings/index.js'
 import { type ImportFile, type ImportPlan, plannedKeys } from '../../../transfer/index.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { printedCommand } from '../../output/printed-command.js'
