@@ -4,8 +4,10 @@ import { renderComponent } from './markup.js'
 import { newestModifiedMs } from './modified.js'
 
 const source = join(root, 'src', 'ui')
-/** Import and export share their code with the command line. */
-const shared = ['transfer', 'domain', 'base'].map((name) => join(root, 'src', name))
+/** The code that the web UI shares with the command line. */
+const shared = ['transfer', 'settings/fleet', 'domain', 'base'].map((name) =>
+  join(root, 'src', name),
+)
 const built = join(output, 'ui')
 
 /** Builds the web UI into `dist/ui`, unless it is up to date. */
