@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { readDiagram } from './architecture-diagram.js'
 import { missingImports } from './missing-imports.js'
 import { freeNames, listFiles, projectRoot, readSources, type SourceFile } from './source-tree.js'
 import { unusedExports } from './unused-exports.js'
@@ -37,6 +38,9 @@ const belowMember = [
   'net/tls',
   'wire',
 ]
+const belowSettings = ['client', 'client/concurrency', 'transfer/keys', 'wire']
+/** The files of the `Client` layer, which is above `settings/`. The rest of `client/` is below it. */
+const clientLayer = /^src\/client\/(client|connect|connect-from|index)\.ts$/
 /** What each module or submodule may import, from the lowest layer up. Everything may import `base` and `domain`. */
 const mayImport: Record<string, readonly string[]> = {
   base: [],
@@ -62,16 +66,22 @@ const mayImport: Record<string, readonly string[]> = {
     'wire',
   ],
   'client/concurrency': ['wire'],
-  client: [
-    'settings',
-    'transfer',
-    'transfer/keys',
-    'client/concurrency',
-    'net/rpc',
-    'net/tls',
-    'wire',
+  client: ['transfer', 'transfer/keys', 'client/concurrency', 'net/rpc', 'net/tls', 'wire'],
+  'settings/fleet': [],
+  'settings/source': ['settings/fleet', ...belowSettings],
+  'settings/rollout': ['settings/source', 'settings/fleet', ...belowSettings],
+  'settings/config': ['settings/rollout', 'settings/source', ...belowSettings],
+  'settings/run': ['settings/rollout', 'settings/source'],
+  'settings/deploy': ['settings/source', 'settings/fleet', 'transfer', ...belowSettings],
+  // Only its index.
+  settings: [
+    'settings/deploy',
+    'settings/run',
+    'settings/rollout',
+    'settings/source',
+    'settings/fleet',
   ],
-  settings: ['client', 'client/concurrency', 'transfer', 'transfer/keys', 'wire'],
+  Client: ['settings/config', 'client', 'client/concurrency', 'wire'],
   'store/engine': [],
   'store/mvcc': ['store/engine', 'wire'],
   'store/watch': ['store/mvcc', 'wire'],
@@ -123,7 +133,7 @@ const mayImport: Record<string, readonly string[]> = {
     'member',
     'store',
     'store/watch',
-    'client',
+    'Client',
     'consensus/driver',
     'wire',
   ],
@@ -139,13 +149,14 @@ const mayImport: Record<string, readonly string[]> = {
     'transfer/keys',
     'topics/backup',
     'topics/controller',
+    'Client',
     'settings',
     'client',
     'net/dns',
     'net/tls',
     'wire',
   ],
-  ui: ['transfer', 'transfer/keys'],
+  ui: ['settings/fleet', 'transfer', 'transfer/keys'],
 }
 /** The entries of `src/member/`, from the lowest layer up. Each may import those before it. */
 const memberLayers = [
@@ -188,7 +199,6 @@ const portable = [
   'src/domain/keys/remaining-access.ts',
   'src/domain/keys/search-ranges.ts',
   'src/domain/keys/paging.ts',
-  ...listFiles('src/settings/fleet', () => true),
   'src/domain/keys/secrets.ts',
   ...listFiles('src/domain/keys/secrets', () => true),
   'src/domain/keys/consumer-offsets.ts',
@@ -203,7 +213,14 @@ const portable = [
   'src/base/encoding/quoting.ts',
   'src/base/encoding/syntax-problems.ts',
 ]
-const pureModules = ['consensus/raft', 'store/mvcc', 'store/watch', 'transfer', 'transfer/keys']
+const pureModules = [
+  'consensus/raft',
+  'settings/fleet',
+  'store/mvcc',
+  'store/watch',
+  'transfer',
+  'transfer/keys',
+]
 const impureNames = [
   'Date',
   'performance',
@@ -235,6 +252,32 @@ describe('the source tree', () => {
         .map((other) => `${source.path} imports ${other}`)
     })
     expect(wrong).toEqual([])
+  })
+
+  test('the architecture page draws only real imports, and a path for each', () => {
+    const drawn = readDiagram()
+    const shared = ['base', 'domain', 'wire']
+    const topOf = (path = '') => moduleOf(path)?.split('/')[0]
+    const real = new Set(
+      sources.flatMap(({ path, imports }) =>
+        imports
+          .map(({ from }) => [topOf(path), topOf(from)])
+          .filter(([upper, lower]) => upper && lower && upper !== lower && !shared.includes(lower))
+          .map((pair) => pair.join(' --> ')),
+      ),
+    )
+    expect(drawn.arrows.filter((arrow) => !real.has(arrow))).toEqual([])
+    expect([...real].filter((arrow) => !drawn.paths.includes(arrow))).toEqual([])
+  })
+
+  test('every folder of src/settings is listed, and the web UI uses only its portable index', () => {
+    const unlisted = sources.filter(({ path }) => moduleOf(path) === 'settings')
+    const usedByUi = sources
+      .filter(({ path }) => moduleOf(path) === 'ui')
+      .flatMap(({ imports }) => imports.map(({ from = '' }) => from))
+      .filter((from) => from.startsWith('src/settings/'))
+    expect(unlisted.map(({ path }) => path)).toEqual(['src/settings/index.ts'])
+    expect([...new Set(usedByUi)]).toEqual(['src/settings/fleet/index.ts'])
   })
 
   test('base imports no other module', () => {
@@ -444,6 +487,7 @@ describe('the project', () => {
 })
 
 function moduleOf(path: string): string | undefined {
+  if (clientLayer.test(path)) return 'Client'
   const [, module, submodule] = /^src\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? []
   return `${module}/${submodule}` in mayImport ? `${module}/${submodule}` : module
 }
