@@ -23,6 +23,7 @@ await server.close()
 Match on the code: a message may carry more detail than the default shown here. Messages that start with \`etcdserver:\` are the same as
 etcd's. The meaning is omitted where the message is self-explanatory. See also [Troubleshoot](../operations/troubleshoot.md) and [Retrying writes](retries.md).
 Over gRPC, an error with any other message than its default has its code in the \`metastore-error-code\` trailer.
+The \`metastore-error-fields\` trailer is for metastore's own clients.
 A write that is canceled or times out in the server is reported as \`request-timed-out\` or \`server-stopped\`, never with the status
 CANCELED or DEADLINE_EXCEEDED, because etcd's Go client would send it again.
 

@@ -1,5 +1,5 @@
+import type { SkippedRevisions } from '../base/errors/error-fields.js'
 import { hasCode } from '../base/errors/errors.js'
-import { parseSkipped, type SkippedRevisions } from '../base/errors/skipped-revisions.js'
 import { HistoryService } from '../wire/generated/services.js'
 import { callHistory } from './history-calls.js'
 import type { RemoteStore } from './transport/remote-store.js'
@@ -19,6 +19,6 @@ export async function findSkipped(
     return undefined
   } catch (error) {
     if (!hasCode(error, 'compacted', 'future-revision', 'unimplemented')) throw error
-    return parseSkipped(error.message)
+    return error.fields?.skipped
   }
 }

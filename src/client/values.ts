@@ -43,11 +43,14 @@ export function andThen<T, Result>(
 export class UnreadableValueError extends MetastoreError {
   readonly key: string
   readonly revision: number
+  /** @internal The message without the key. */
+  readonly reason: string
 
   constructor(key: string, revision: number, reason: string, options?: { cause?: unknown }) {
     super('value-unreadable', `${quote(key)}: ${reason}`, options)
     this.key = key
     this.revision = revision
+    this.reason = reason
   }
 }
 

@@ -54,7 +54,7 @@ function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
   const certificateName = loggedInAs === undefined ? identity?.user : undefined
   const [wantsLogIn, setWantsLogIn] = useState(false)
   const showsLogIn = needsLogIn || (wantsLogIn && certificateName !== undefined)
-  const missingSetting = error instanceof CallError ? error.missingSetting : undefined
+  const missingSetting = error instanceof CallError ? error.fields.missingSetting : undefined
   const showsPage = !showsLogIn && missingSetting === undefined
   const route = useRoute()
   // Key history is part of the Keys tab.

@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { CancelSource } from '../../src/base/async/cancel-signal.js'
-import { parseSkipped } from '../../src/base/errors/skipped-revisions.js'
 import { connectStore } from '../../src/client/index.js'
 import { pastOf } from '../../src/settings/deploy/find-undo.js'
 import { readChanges } from '../../src/settings/fleet/settings-changes.js'
@@ -26,11 +25,6 @@ beforeEach(async () => {
 })
 
 afterEach(() => served[Symbol.asyncDispose]())
-
-test('understands the message of 0.11.0', () => {
-  const message = 'a recovery skipped revision 7: the history continues from 5 at 90'
-  expect(parseSkipped(message)).toEqual({ last: 5, next: 90 })
-})
 
 test.each([6, first - 1])(
   'compact at skipped revision %i deletes the earlier history',
@@ -69,7 +63,7 @@ test.each([5, 100])('history --since %i warns only after a compaction', async (s
 async function call(path, request) {
   const { status, text } = await served.post(`/v3/${path}`, request)
   const result = JSON.parse(text)
-  if (status !== 200) throw new CallError(result.code, result.message)
+  if (status !== 200) throw new CallError(result.code, 'reworded', false, result)
   return result
 }
 

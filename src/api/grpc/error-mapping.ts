@@ -66,5 +66,7 @@ function statusOf(error: MetastoreError): CallStatus {
   const status = { code: statusNumbers[name], message: error.message }
   // A default message identifies its code, so etcd's errors are sent exactly as etcd sends them.
   const isDefault = error.message === errorCatalogue[error.code].message
+  if (error.fields !== undefined)
+    return { ...status, errorCode: error.code, errorFields: error.fields }
   return isDefault ? status : { ...status, errorCode: error.code }
 }

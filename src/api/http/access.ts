@@ -57,7 +57,13 @@ export function rejectIfForbidden(
       ? `--host-whitelist ${shellWord(`*,${excerpt(host)}`)}`
       : `--cors ${shellWord(excerpt(origin))}`
     const message = `requests from origin ${excerpt(origin)} are not allowed; use ${remedy} to allow them`
-    exchange.respondJson(403, errorBody({ code: statusNumbers.PermissionDenied, message }))
+    const body = errorBody({
+      code: statusNumbers.PermissionDenied,
+      message,
+      errorCode: 'permission-denied',
+      errorFields: { missingSetting: remedy },
+    })
+    exchange.respondJson(403, body)
     return true
   }
   return false

@@ -11,12 +11,17 @@ export function httpStatusOf({ code }: CallStatus): number {
 }
 
 /** The body of a failed request. */
-export function errorBody({ code, message }: CallStatus): object {
-  return { code, message, error: message }
+export function errorBody(status: CallStatus): object {
+  return { ...commonFields(status), error: status.message }
 }
 
 /** The last message of a failed stream. */
 export function streamErrorBody(status: CallStatus): object {
-  const { code, message } = status
-  return { error: { code, message, grpc_code: code, http_code: httpStatusOf(status) } }
+  const older = { grpc_code: status.code, http_code: httpStatusOf(status) }
+  return { error: { ...commonFields(status), ...older } }
+}
+
+/** The last two are what gRPC sends in trailers. JSON omits them if undefined. */
+function commonFields({ code, message, errorCode, errorFields }: CallStatus): object {
+  return { code, message, error_code: errorCode, error_fields: errorFields }
 }

@@ -1,5 +1,6 @@
 import { isError } from '../runtime/realm.js'
 import { type ErrorCode, errorCatalogue, type StatusName } from './error-catalogue.js'
+import type { ErrorFields } from './error-fields.js'
 
 /**
  * The error type of metastore. `code` identifies the error, `status` is the corresponding gRPC
@@ -13,16 +14,29 @@ export class MetastoreError extends Error {
    * example. If present, it decides whether the error is temporary.
    */
   declare readonly detail?: ErrorCode
+  /** @internal By default, those of a `cause` with the same code, so that rewording an error keeps them. */
+  declare readonly fields?: ErrorFields
 
   /** `message` overrides the catalogue's default message. */
   constructor(
     code: ErrorCode,
     message?: string,
     options?: { cause?: unknown; detail?: ErrorCode | undefined },
+  )
+  /** @internal */
+  constructor(code: ErrorCode, message: string, options: { fields: ErrorFields | undefined })
+  /** @internal */
+  constructor(
+    code: ErrorCode,
+    message?: string,
+    options?: { cause?: unknown; detail?: ErrorCode | undefined; fields?: ErrorFields | undefined },
   ) {
     super(message ?? errorCatalogue[code].message, options)
     this.code = code
     if (options?.detail !== undefined) this.detail = options.detail
+    const cause = options?.cause
+    const fields = options?.fields ?? (hasCode(cause, code) ? cause.fields : undefined)
+    if (fields !== undefined) this.fields = fields
   }
 
   get status(): StatusName {
@@ -38,6 +52,12 @@ export function configurationError(message: string, cause?: unknown): MetastoreE
 /** Whether `thrown` is a MetastoreError with one of the given codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is MetastoreError {
   return thrown instanceof MetastoreError && codes.includes(thrown.code)
+}
+
+/** Returns `thrown` or its nearest cause that is an instance of `type`. */
+export function findCause<T>(thrown: unknown, type: new (...values: never[]) => T): T | undefined {
+  if (thrown instanceof type) return thrown
+  return isError(thrown) ? findCause(thrown.cause, type) : undefined
 }
 
 /** Asserts an internal invariant. Never use it to validate input. */

@@ -1,5 +1,5 @@
 import { drainTimeoutMs } from '../../archive/writer/index.js'
-import { hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
+import { findCause, hasCode, MetastoreError, messageOf } from '../../base/errors/errors.js'
 import type { Logger } from '../../base/logging/logger.js'
 import { redactUrlsIn } from '../../base/network/redact-url.js'
 import { isError } from '../../base/runtime/realm.js'
@@ -8,6 +8,7 @@ import { clearTimeout, monotonicMs, setTimeout } from '../../base/time/timers.js
 import { etcdApiVersion, metastoreVersion } from '../../base/version.js'
 import { ExposedPeerError, UnfitCertificateError } from '../../domain/problems/exposed-peers.js'
 import type { Configuration, ServerSetup } from '../../member/configuration/index.js'
+import { BootstrapFlagsError } from '../../member/configuration/index.js'
 import { Member } from '../../member/member.js'
 import { chooseDefaultDirectory } from '../../system/default-directory.js'
 import { system } from '../../system/index.js'
@@ -118,7 +119,7 @@ async function serveUntil(
     if (hasCode(error, 'member-removed')) return afterRemoval(process.env, logger)
     if (error instanceof ExposedPeerError || error instanceof UnfitCertificateError)
       return 'misconfigured'
-    return isStarting && isBootstrapProblem(error, configuration) ? 'misconfigured' : 'failed'
+    return isStarting && findCause(error, BootstrapFlagsError) ? 'misconfigured' : 'failed'
   }
 }
 
@@ -146,15 +147,6 @@ async function afterRemoval(env: NodeJS.ProcessEnv, logger: Logger): Promise<Out
   // With Type=notify, any exit before READY=1 counts as a failure.
   await notifySystemd(env, logger)
   return 'ok'
-}
-
-/** The bootstrap flags can be judged only after reading the data directory. */
-function isBootstrapProblem(
-  error: unknown,
-  { initialClusterProblem, discovery }: Configuration,
-): boolean {
-  const start = discovery?.kind === 'service' ? discovery.origin : initialClusterProblem?.message
-  return start !== undefined && messageOf(error).startsWith(start)
 }
 
 /** A request to stop the member, caused by a signal or a fatal error. */

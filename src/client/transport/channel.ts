@@ -5,11 +5,11 @@ import { systemRandom } from '../../base/random.js'
 import { reasonHeader } from '../../base/reason.js'
 import { backoffMs } from '../../base/time/backoff.js'
 import { failFastHeader } from '../../net/rpc/call-context.js'
-import { mentionsRejectedCertificate, mentionsTlsFailure } from '../../net/tls/index.js'
 import { authenticateMethod } from '../../wire/generated/auth-service.js'
 import { AuthenticateRequest, AuthenticateResponse } from '../../wire/index.js'
+import { DialError } from './dial-error.js'
 import { Dialer, type DialerOptions } from './dialer.js'
-import { lacksCredentials, startAdvice, withDenialContext } from './error-context.js'
+import { lacksCredentials, withDenialContext } from './error-context.js'
 import { loadGrpc } from './load-grpc.js'
 import { responseOf, type StartCall } from './open-call.js'
 import type { RpcOptions } from './rpc.js'
@@ -106,21 +106,29 @@ export class Channel {
 
   /** Returns the error of `request` for its caller, with what the client knows about it. */
   explain(error: unknown, request?: object): unknown {
-    if (!hasCode(error, 'permission-denied', 'user-name-empty', 'unreachable')) return error
+    if (error instanceof DialError) return this.#explainDial(error)
+    if (!hasCode(error, 'permission-denied', 'user-name-empty')) return error
     const message = this.explainText(error.message, request)
-    const isTls = error.code === 'unreachable' && mentionsTlsFailure(message)
-    if (message === error.message && !isTls) return error
-    return new MetastoreError(isTls ? 'tls-failed' : error.code, message, { cause: error })
+    return message === error.message
+      ? error
+      : new MetastoreError(error.code, message, { cause: error })
+  }
+
+  #explainDial(cause: DialError): MetastoreError {
+    if (cause.tlsFailure !== undefined)
+      return new MetastoreError('tls-failed', cause.message, { cause })
+    const { givesAdvice, isProbe } = this.#options
+    const advice = givesAdvice && !isProbe && !this.#wasReached ? cause.startAdvice : undefined
+    if (advice === undefined) return cause
+    return new MetastoreError(cause.code, `${cause.message}; ${advice}`, { cause })
   }
 
   /** Like {@link explain}, for a message or a watch's cancel reason. */
   explainText(message: string, request?: object): string {
-    const { token, certificateUser, givesAdvice, isProbe } = this.#options
+    const { token, certificateUser, givesAdvice } = this.#options
     if (givesAdvice && lacksCredentials(message)) {
       return `${message}: authentication is enabled, so pass { user, password } to connect()`
     }
-    const advice = givesAdvice && !isProbe && !this.#wasReached ? startAdvice(message) : undefined
-    if (advice !== undefined) return `${message}; ${advice}`
     const user = this.#login?.user ?? (token === undefined ? certificateUser : undefined)
     return withDenialContext(message, user, request)
   }
@@ -224,7 +232,7 @@ export class Channel {
     this.#dialing ??= loadGrpc()
       .then((grpc) => (this.#isClosed ? undefined : this.#dialer.dial(grpc, waitMs)))
       .catch((error: unknown) => {
-        if (hasCode(error, 'unreachable') && mentionsRejectedCertificate(error.message)) {
+        if (error instanceof DialError && error.tlsFailure === 'certificate-rejected') {
           this.#certificateError = new MetastoreError('tls-failed', error.message, { cause: error })
         }
         throw error

@@ -1,9 +1,13 @@
 import { MetastoreError } from '../../base/errors/errors.js'
-import { endpointOf } from '../../base/network/address.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
+import { DialError } from './dial-error.js'
 import type { Grpc } from './load-grpc.js'
 import { type Lookup, NameLookup, systemLookup } from './name-lookup.js'
-import { type ServerAddress, ServerConnection } from './server-connection.js'
+import {
+  type ConnectionFailure,
+  type ServerAddress,
+  ServerConnection,
+} from './server-connection.js'
 
 /** Attempts that nobody waits for are dropped, because they keep the process alive. */
 const abandonAfterMs = 2500
@@ -96,14 +100,13 @@ export class Dialer {
         if (error === undefined) resolve()
         else reject(error)
       }
-      const fail = (reason: string): void => {
+      const fail = (failure: ConnectionFailure): void => {
         if (this.#settle !== settle) return
         this.#abandonTimer = this.#clock.schedule(abandonAfterMs, () => this.#dropAttempts())
-        const target = address.path ?? endpointOf(address)
-        settle(new MetastoreError('unreachable', `cannot reach ${target}: ${reason}`))
+        settle(new DialError(address, failure))
       }
       const timer = this.#clock.schedule(waitMs, () =>
-        fail(name.isWaiting ? 'name lookup timed out' : 'connection timed out'),
+        fail({ reason: name.isWaiting ? 'name lookup timed out' : 'connection timed out' }),
       )
       this.#settle = settle
       this.#attempt(grpc, endpoint, fail)
@@ -118,7 +121,7 @@ export class Dialer {
     this.#settle?.(new MetastoreError('client-closed'))
   }
 
-  #attempt(grpc: Grpc, endpoint: Endpoint, fail: (reason: string) => void): void {
+  #attempt(grpc: Grpc, endpoint: Endpoint, fail: (failure: ConnectionFailure) => void): void {
     const { address, name, attempts } = endpoint
     if (attempts.size >= maxAttemptsPerEndpoint) {
       // The oldest may be slow and nearly done. New ones notice that the network has recovered.
@@ -145,10 +148,10 @@ export class Dialer {
         const doubledMs = Math.min(2 * pingIntervalMs, maxPingIntervalMs)
         this.#pingIntervalMs = Math.max(this.#pingIntervalMs, doubledMs)
       },
-      onLost: (reason) => {
+      onLost: (failure) => {
         attempts.delete(connection)
         if (this.#connections.delete(connection)) listener.onClosing(connection)
-        else fail(reason)
+        else fail(failure)
       },
     })
     attempts.add(connection)

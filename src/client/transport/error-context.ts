@@ -49,17 +49,6 @@ export function lacksCredentials(message: string): boolean {
   return message.includes(errorCatalogue['user-name-empty'].message)
 }
 
-/** Returns how to start a server, if the message says that nothing listens at a local address. */
-export function startAdvice(message: string): string | undefined {
-  const [, port, path] =
-    /cannot reach (?:(?:localhost|127\.0\.0\.1|0\.0\.0\.0|\[::1\]):(\d+): .*ECONNREFUSED|(\S+): connect ENOENT)/.exec(
-      message,
-    ) ?? []
-  if (port === undefined && path === undefined) return undefined
-  const flag = path === undefined ? ` --port ${port}` : ` --listen-client-urls unix://${path}`
-  return `restart that server with its usual settings or, if there is none yet, start one with \`metastore${port === '2379' ? '' : flag}\``
-}
-
 /** Returns the user that a client certificate names. */
 export function commonNameOf(certificate: string | Buffer | undefined): string | undefined {
   if (!certificate) return undefined

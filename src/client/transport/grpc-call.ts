@@ -1,6 +1,6 @@
 import type { Channel, Metadata, StatusObject } from '@grpc/grpc-js'
 import { setImmediate } from '../../base/time/timers.js'
-import { errorCodeTrailer, statusCodes } from '../../net/rpc/call-context.js'
+import { readErrorTrailers, statusCodes } from '../../net/rpc/call-context.js'
 import type { CallEnd } from '../../net/rpc/client-connection.js'
 import type { CallReceiver, OpenCall } from './open-call.js'
 
@@ -170,6 +170,6 @@ export function endOf({ code, details, metadata }: StatusObject, hasHeaders: boo
   if ((isBare && !hasHeaders) || noStatus.test(details)) {
     return { ...connectionLost, message: `${connectionLost.message}: ${details}` }
   }
-  const errorCode = metadata.get(errorCodeTrailer)[0]?.toString()
-  return { code, message: details, errorCode, refused: false }
+  const trailers = readErrorTrailers((name) => metadata.get(name)[0]?.toString())
+  return { code, message: details, ...trailers, refused: false }
 }

@@ -1,6 +1,7 @@
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import { type ErrorCode, errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { fieldsInOldText } from '../../base/errors/old-texts.js'
 import type { CallEnd } from '../../net/rpc/client-connection.js'
 
 /** Receives the events of a call, never before the function that starts it has returned. */
@@ -132,12 +133,14 @@ function codeOfText(message: string): ErrorCode | undefined {
   return codesByText.get(message) ?? codesByPattern.find(([pattern]) => pattern.test(message))?.[1]
 }
 
-export function errorOf({ code: status, message, errorCode, refused }: CallEnd): MetastoreError {
+export function errorOf(end: CallEnd): MetastoreError {
+  const { code: status, message, errorCode, errorFields, refused } = end
   if (refused) return new MetastoreError('unreachable', message)
   if (status === 0)
     return new MetastoreError('connection-lost', 'the server closed the stream without a response')
   const code = codeOfTrailer(errorCode) ?? codeOfText(message) ?? codesByStatus.get(status)
-  return new MetastoreError(code ?? 'server-failed', message)
+  const fields = errorFields ?? fieldsInOldText(message)
+  return new MetastoreError(code ?? 'server-failed', message, { fields })
 }
 
 function codeOfTrailer(text: string | undefined): ErrorCode | undefined {

@@ -4,7 +4,13 @@ import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/network/address.js'
 import type { Clock } from '../../base/time/clock.js'
 import { areTimersFaked, setImmediate } from '../../base/time/timers.js'
-import { closedReason, connectTls, describeTlsFailure } from '../../net/tls/index.js'
+import {
+  closedReason,
+  connectTls,
+  describeTlsFailure,
+  type TlsFailure,
+  tlsFailureOf,
+} from '../../net/tls/index.js'
 import { authenticateMethod } from '../../wire/generated/auth-service.js'
 import { HealthService } from '../../wire/generated/services.js'
 import { methodRows } from '../../wire/methods.js'
@@ -31,6 +37,13 @@ export interface ServerConnectionOptions {
   readonly pingIntervalMs: number
 }
 
+export interface ConnectionFailure {
+  readonly reason: string
+  readonly tlsFailure?: TlsFailure | undefined
+  /** The port refused the connection, or the Unix socket does not exist. */
+  readonly hasNoListener?: boolean
+}
+
 export interface ConnectionListener {
   /** How long the server may take to respond to a probe before it counts as stalled. */
   probeTimeoutMs(): number
@@ -41,7 +54,7 @@ export interface ConnectionListener {
   /** The connection takes no more calls. Those that are open may still finish. */
   onClosing(): void
   /** Called once if the connection fails or has closed, but never after `destroy`. */
-  onLost(reason: string): void
+  onLost(failure: ConnectionFailure): void
 }
 
 export interface CallRequest {
@@ -88,7 +101,7 @@ export class ServerConnection {
   #login: GrpcCall | undefined
   #channel: Channel | undefined
   #state: 'connecting' | 'open' | 'closing' | 'destroyed' = 'connecting'
-  #socketError: string | undefined
+  #socketError: ConnectionFailure | undefined
   #failingSinceMs: number | undefined
 
   constructor(options: ServerConnectionOptions, listener: ConnectionListener) {
@@ -109,9 +122,9 @@ export class ServerConnection {
       isLoggingIn: () => this.#login !== undefined,
       probe: () => this.#probe(),
       onStalled: () => listener.onStalled(),
-      onDead: () => this.#lose('the server is not responding to pings'),
+      onDead: () => this.#lose({ reason: 'the server is not responding to pings' }),
     })
-    this.#connect().catch((error: unknown) => this.#lose(messageOf(error)))
+    this.#connect().catch((error: unknown) => this.#lose({ reason: messageOf(error) }))
   }
 
   /** Whether the server has sent nothing since a request, not even for a probe. */
@@ -219,8 +232,11 @@ export class ServerConnection {
     createCall(channel, probeRequest.path).start(new this.#grpc.Metadata(), {
       onReceiveMetadata: () => {},
       onReceiveMessage: () => {},
-      onReceiveStatus: ({ details }) =>
-        this.#lose(details.replace(/^.*?Last error: (Error: )?|\.? Resolution note:.*$/g, '')),
+      onReceiveStatus: ({ details }) => {
+        const reason = details.replace(/^.*?Last error: (Error: )?|\.? Resolution note:.*$/g, '')
+        const noListener = this.#address.path === undefined ? /ECONNREFUSED/ : /^connect ENOENT/
+        this.#lose({ reason, hasNoListener: noListener.test(reason) })
+      },
     })
   }
 
@@ -244,7 +260,8 @@ export class ServerConnection {
     this.#sockets.add(socket)
     this.#rawSockets.push(connected)
     socket.on('error', (error) => {
-      this.#socketError ??= describeTlsFailure(error) ?? messageOf(error)
+      const reason = describeTlsFailure(error) ?? messageOf(error)
+      this.#socketError ??= { reason, tlsFailure: tlsFailureOf(error) }
     })
     socket.once('close', () => {
       this.#sockets.delete(socket)
@@ -321,13 +338,13 @@ export class ServerConnection {
   }
 
   #loseSocket(): void {
-    this.#lose(this.#socketError ?? closedReason(this.#address.tls !== undefined))
+    this.#lose(this.#socketError ?? { reason: closedReason(this.#address.tls !== undefined) })
   }
 
-  #lose(reason: string): void {
+  #lose(failure: ConnectionFailure): void {
     if (this.#state === 'destroyed') return
     this.destroy()
-    this.#listener.onLost(reason)
+    this.#listener.onLost(failure)
   }
 }
 

@@ -1,5 +1,6 @@
 import { type CancelSignal, readCanceledError } from '../../base/async/cancel-signal.js'
 import { type ErrorCode, errorCatalogue } from '../../base/errors/error-catalogue.js'
+import { decodeFields } from '../../base/errors/error-fields.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
 import type { ClientCall, ClientCallListener } from '../../net/rpc/client-connection.js'
@@ -81,9 +82,9 @@ export class OutgoingRequest implements ClientCallListener {
 }
 
 /** Reconstructs an error thrown by a peer. */
-export function errorOf({ code, text }: PeerError): MetastoreError {
+export function errorOf({ code, text, fields }: PeerError): MetastoreError {
   // After an unexpected error the outcome is unknown, as with a timeout.
   return Object.hasOwn(errorCatalogue, code)
-    ? new MetastoreError(code as ErrorCode, text)
+    ? new MetastoreError(code as ErrorCode, text, { fields: decodeFields(fields) })
     : new MetastoreError('request-timed-out', text)
 }

@@ -244,7 +244,7 @@ class SegmentReader {
 
 /** Adds the file and offset to a decoder error. */
 function withLocation(error: unknown, path: string, offset: number, reason: string): unknown {
-  const bare = hasCode(error, 'log-corrupt') && !error.message.includes(path)
+  const bare = hasCode(error, 'log-corrupt') && !(error instanceof LogCorruptError)
   return bare ? corruptAt(path, offset, reason) : error
 }
 

@@ -18,6 +18,8 @@ export class Checks {
   /** Invalid values are replaced by their defaults. */
   readonly values: SettingValues
   readonly warnings: string[] = []
+  /** The setting of each warning that says that it has no effect. */
+  readonly ineffective = new Map<string, SettingName>()
   readonly #raw: RawValues
   readonly #problems: string[]
   readonly #notes: readonly string[]
@@ -78,5 +80,11 @@ export class Checks {
   #add(name: SettingName, problem: string): void {
     this.#wrong.add(name)
     this.#problems.push(`${this.originOf(name)}: ${problem}`)
+  }
+
+  warnOfNoEffect(name: SettingName, text: string): void {
+    const warning = `${this.originOf(name)}: ${text}`
+    this.warnings.push(warning)
+    this.ineffective.set(warning, name)
   }
 }

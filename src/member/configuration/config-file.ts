@@ -27,6 +27,8 @@ export interface FileValues {
   readonly problems: readonly string[]
   /** One line for each unknown or repeated key. */
   readonly warnings: readonly string[]
+  /** The warnings about unknown keys. */
+  readonly unknown: readonly string[]
   /** The unknown keys that were apparently meant to protect the data. */
   readonly misspelled: readonly UnusedValue[]
   /** Whether flags and variables apply on top of the file. */
@@ -114,8 +116,16 @@ export function readConfigFile(file: RawValue, readFile: (path: string) => strin
   const isRelative = reading.takeOption('paths-relative-to-file')
   const allowsOverrides = reading.takeOption('flags-override-file')
   const values = isRelative ? resolvePaths(reading.values, dirname(file.text)) : reading.values
-  const { empty, problems, misspelled } = reading
-  return { values, empty, problems, misspelled, warnings: reading.warnings, allowsOverrides }
+  const { empty, problems, misspelled, unknown } = reading
+  return {
+    values,
+    empty,
+    problems,
+    misspelled,
+    unknown,
+    warnings: reading.warnings,
+    allowsOverrides,
+  }
 }
 
 class FileReading {
@@ -123,6 +133,7 @@ class FileReading {
   readonly empty = new Map<string, string>()
   readonly problems: string[] = []
   readonly warnings: string[] = []
+  readonly unknown: string[] = []
   readonly misspelled: UnusedValue[] = []
   readonly #path: string
 
@@ -165,7 +176,9 @@ class FileReading {
   #addUnknown(key: string, value: YamlValue, origin: string, section: Section): void {
     const meant = meantKey(key, section)
     const unknown = `unknown setting${meant === undefined ? '' : ` (did you mean ${meant}?)`}`
-    this.warn(() => `${origin} has no effect: ${unknown}`)
+    const warning = `${origin} has no effect: ${unknown}`
+    if (this.warnings.length < maxWarnings) this.unknown.push(warning)
+    this.warn(() => warning)
     const target = section.get(meant ?? key)
     const name = typeof target === 'string' ? target : (meant ?? key)
     if (value === null || !isProtective(name) || this.misspelled.length === maxWarnings) return

@@ -1,4 +1,5 @@
 import { quote } from '../../base/encoding/quoting.js'
+import { MetastoreError } from '../../base/errors/errors.js'
 import { redactUrl } from '../../base/network/redact-url.js'
 import type { SettingValues } from './settings/settings.js'
 import { differingUrls, type InitialMember, parseInitialMembers } from './syntax/urls.js'
@@ -56,4 +57,11 @@ function trustsListedUrls(values: SettingValues, advertised: readonly string[]):
     (url) => 'host' in url && url.host === '0.0.0.0',
   )
   return listensEverywhere === true && advertised.join() === 'http://localhost:2380'
+}
+
+/** A problem with the bootstrap flags, which can be judged only after reading the data directory. */
+export class BootstrapFlagsError extends MetastoreError {
+  constructor(message: string) {
+    super('configuration-invalid', message)
+  }
 }

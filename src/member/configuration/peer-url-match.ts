@@ -1,8 +1,8 @@
 import { isIP, SocketAddress } from 'node:net'
-import { configurationError } from '../../base/errors/errors.js'
 import { endpointOf } from '../../base/network/address.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { MemberConfiguration } from './configuration.js'
+import { BootstrapFlagsError } from './initial-cluster.js'
 import { parseAnyUrl } from './syntax/urls.js'
 
 export interface ResolveOptions {
@@ -26,16 +26,16 @@ export async function checkInitialCluster(
 ): Promise<void> {
   if (problem === undefined) return
   const { message, unlessSameAs } = problem
-  if (unlessSameAs === undefined) throw configurationError(message)
+  if (unlessSameAs === undefined) throw new BootstrapFlagsError(message)
   const { clock, signal } = options
   const lookUp = (host: string) => options.lookUp(host, signal)
   const endMs = clock.nowMs() + resolveTimeoutMs
   while (true) {
     const result = await comparePeerUrls(initialAdvertisePeerUrls, unlessSameAs, lookUp)
     if (result === 'same') return
-    if (result === 'different') throw configurationError(message)
+    if (result === 'different') throw new BootstrapFlagsError(message)
     if (clock.nowMs() >= endMs) {
-      throw configurationError(`${message}; failed to resolve ${result.unresolvedHost}`)
+      throw new BootstrapFlagsError(`${message}; failed to resolve ${result.unresolvedHost}`)
     }
     await pause(clock, retryIntervalMs, signal)
     signal?.throwIfAborted()

@@ -26,6 +26,8 @@ export interface TlsCombination {
   /** The first reason to reject the combination. */
   readonly problem: Finding | undefined
   readonly warnings: readonly Finding[]
+  /** Warnings about settings that have no effect. */
+  readonly ineffective: readonly Finding[]
 }
 
 /**
@@ -50,6 +52,7 @@ export function combineTlsSettings(
   const verifiesCallers = fileSetting !== undefined && requiring !== undefined
   const problems: Finding[] = []
   const warnings: Finding[] = []
+  const ineffective: Finding[] = []
 
   if (isUsed && isGiven(certificate) !== isGiven(key)) {
     problems.push(
@@ -60,7 +63,7 @@ export function combineTlsSettings(
     problems.push([names.urls, `${secureUrl.text} requires --${certificate} and --${key}`])
   }
   if (fileSetting !== undefined && isGiven(auto)) {
-    warnings.push([auto, `has no effect beside --${fileSetting}`])
+    ineffective.push([auto, `has no effect beside --${fileSetting}`])
   }
   if (isUsed && verifiesCallers && !isGiven(authorities)) {
     const asking = [revocationList].find(isGiven) ?? requires
@@ -74,7 +77,7 @@ export function combineTlsSettings(
       ? `set --${authorities}`
       : `set --${certificate} and --${key} instead of --${auto}`
     if (urls.length === 0 && !verifiesCallers) {
-      warnings.push([check, `has no effect without --${certificate} and --${authorities}`])
+      ineffective.push([check, `has no effect without --${certificate} and --${authorities}`])
     }
     for (const url of urls.filter(({ isSecure }) => !isSecure || !verifiesCallers)) {
       const gap = `connections without a certificate despite --${check}`
@@ -85,7 +88,7 @@ export function combineTlsSettings(
       }
     }
   } else if (source !== undefined && secureUrl === undefined && urls.length > 0) {
-    warnings.push([source, `has no effect on --${names.urls}, which has no https URL`])
+    ineffective.push([source, `has no effect on --${names.urls}, which has no https URL`])
   }
   const kind = fileSetting === undefined ? 'generated' : 'files'
   return {
@@ -93,6 +96,7 @@ export function combineTlsSettings(
     verifiesCallers,
     problem: problems[0],
     warnings,
+    ineffective,
   }
 }
 

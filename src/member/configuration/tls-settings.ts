@@ -70,8 +70,9 @@ export function tlsConfiguration(
   const hasOtherUse =
     kind === 'peer' || (values['listen-metrics-urls'] ?? []).some(({ isSecure }) => isSecure)
   const combination = combineTlsSettings(values, names, urls, hasOtherUse)
-  const { certificate, verifiesCallers, problem, warnings } = combination
+  const { certificate, verifiesCallers, problem, ineffective, warnings } = combination
   if (problem !== undefined) checks.compare(problem[0], [names.urls], () => problem[1])
+  for (const [name, text] of ineffective) checks.warnOfNoEffect(name, text)
   for (const [name, text] of warnings) checks.warnings.push(`${checks.originOf(name)}: ${text}`)
   if (certificate === undefined) return undefined
   const file = (name: SettingName): CredentialFile | undefined => {

@@ -4,6 +4,7 @@ import type { Logger } from '../../base/logging/logger.js'
 import { type Address, endpointOf } from '../../base/network/address.js'
 import { isPeerUrl, parsePeerUrl } from '../../consensus/peers/index.js'
 import type { InitialMember, MemberConfiguration } from '../configuration/index.js'
+import { BootstrapFlagsError } from '../configuration/index.js'
 import type { MemberEnvironment, MemberResolver } from '../environment.js'
 
 /** Bounds the lookups that one DNS response can cause. */
@@ -28,7 +29,7 @@ export async function withDiscoveredMembers(
   const { discovery, name, peerTls, initialClusterState } = configuration
   if (discovery === undefined) return configuration
   if (discovery.kind === 'service') {
-    throw configurationError(
+    throw new BootstrapFlagsError(
       `${discovery.origin}: this etcd setting is not supported by metastore; instead of the ` +
         'discovery service, list the members in --initial-cluster or use --discovery-srv',
     )

@@ -1,6 +1,6 @@
-import { configurationError } from '../../base/errors/errors.js'
 import { majorityOf } from '../../base/majority.js'
 import { advise } from '../../domain/remedies/advise.js'
+import { BootstrapFlagsError } from '../configuration/index.js'
 import {
   addCommand,
   noEtcdDataError,
@@ -184,7 +184,7 @@ function planCreation(facts: StartFacts): StartPlan {
   const loss = 'error' in disk ? disk.error : noEtcdData
   const hasPeers = peersToAsk(facts).length > 0
   if (initialClusterProblem && !loss)
-    return reject(configurationError(initialClusterProblem.message))
+    return reject(new BootstrapFlagsError(initialClusterProblem.message))
   if (hasPeers && (initialClusterState === 'existing' || (loss && autoReplace))) {
     const missing = [...facts.peers].map(([url, peer]) =>
       'problem' in peer ? peer.problem : `${url}: has none of the cluster's data`,

@@ -98,15 +98,15 @@ export class CertificateGate {
     if (!store.auth.status(asProgram).enabled) return
     const { absent, mayReport } = this.#options.extras.awaitedMachines(store)
     if (this.#fits(caller, [...members, ...(joins ? absent : mayReport)])) return
-    const rejection = joins
-      ? `${ofNoMember}. ${this.#joinRemedy(certificate, request, members)}`
-      : ofNoMember
+    const remedy = joins ? this.#joinRemedy(certificate, request, members) : undefined
+    const rejection = remedy ? `${ofNoMember}. ${remedy.text}` : ofNoMember
     this.#warnings.warn('rejected a peer', {
       reason: rejection,
       address: caller.address,
       certificate: subjectText(certificate),
     })
-    throw new MetastoreError('permission-denied', rejection)
+    const fields = remedy && { hasMoved: remedy.hasMoved }
+    throw new MetastoreError('permission-denied', rejection, { fields })
   }
 
   /** Whether peers with this member's settings would take its own certificate for a user's. */
@@ -171,11 +171,12 @@ export class CertificateGate {
     certificate: X509Certificate,
     request: PeerClusterRequest,
     members: readonly ClusterMember[],
-  ): string {
-    if (!this.#users.fits(certificate, [request], true)) return advise('name-peer-certificates')
+  ): { readonly text: string; readonly hasMoved: boolean } {
+    if (!this.#users.fits(certificate, [request], true))
+      return { text: advise('name-peer-certificates'), hasMoved: false }
     const replaced = members.find(({ name }) => name === request.replaces)
-    if (replaced === undefined) return advise('add-peer-host')
+    if (replaced === undefined) return { text: advise('add-peer-host'), hasMoved: false }
     const urls = shellWord(excerpt(request.peerUrls.join(',')))
-    return advise('move-peer-host', { id: toHexId(replaced.id), urls })
+    return { text: advise('move-peer-host', { id: toHexId(replaced.id), urls }), hasMoved: true }
   }
 }

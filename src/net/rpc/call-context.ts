@@ -3,6 +3,7 @@ import { type PeerCertificate, TLSSocket } from 'node:tls'
 import type { CancelSignal } from '../../base/async/cancel-signal.js'
 import type { ResponseMemory } from '../../base/budgets/response-memory.js'
 import type { Caller } from '../../base/caller.js'
+import { decodeFields, type ErrorFields, encodeFields } from '../../base/errors/error-fields.js'
 import type { MetastoreError } from '../../base/errors/errors.js'
 import { endpointOf } from '../../base/network/address.js'
 import type { RequestTiming } from '../../base/time/request-timing.js'
@@ -65,12 +66,31 @@ export interface CallContext {
 export interface CallStatus {
   readonly code: number
   readonly message: string
-  /** The MetastoreError code, if the message does not identify it. See {@link errorCodeTrailer}. */
+  /** The MetastoreError code, if the message does not identify it. */
   readonly errorCode?: string | undefined
+  readonly errorFields?: ErrorFields | undefined
 }
 
-/** The trailer that carries {@link CallStatus.errorCode}. */
-export const errorCodeTrailer = 'metastore-error-code'
+const errorCodeTrailer = 'metastore-error-code'
+const errorFieldsTrailer = 'metastore-error-fields'
+
+/** The trailers that a status needs besides gRPC's own. */
+export function errorTrailers({ errorCode, errorFields }: CallStatus): Record<string, string> {
+  const trailers: Record<string, string> = {}
+  if (errorCode !== undefined) trailers[errorCodeTrailer] = errorCode
+  if (errorFields !== undefined) trailers[errorFieldsTrailer] = encodeFields(errorFields)
+  return trailers
+}
+
+/** The inverse of {@link errorTrailers}. */
+export function readErrorTrailers(
+  trailer: (name: string) => string | undefined,
+): Pick<CallStatus, 'errorCode' | 'errorFields'> {
+  return {
+    errorCode: trailer(errorCodeTrailer),
+    errorFields: decodeFields(trailer(errorFieldsTrailer)),
+  }
+}
 
 /** Login metadata of a client that retries after `no leader`, and so need not wait for an election. */
 export const failFastHeader = 'metastore-fail-fast'

@@ -1,5 +1,5 @@
 // Must be evaluated before node:http2, which would otherwise capture fake timers.
-import { errorCodeTrailer } from './call-context.js'
+import { readErrorTrailers } from './call-context.js'
 import '../../base/time/timers.js'
 import type { EventEmitter } from 'node:events'
 import {
@@ -17,7 +17,13 @@ import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/network/add
 import { isClosedListener } from '../../base/network/closed-listener.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
-import { closedReason, connectTls, describeTlsFailure } from '../tls/index.js'
+import {
+  closedReason,
+  connectTls,
+  describeTlsFailure,
+  type TlsFailure,
+  tlsFailureOf,
+} from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './requests/message-reader.js'
 
@@ -63,7 +69,7 @@ export interface ClientConnectionOptions extends Address {
    * Called once if the connection fails or is lost, but never after
    * {@link ClientConnection.destroy}.
    */
-  readonly onLost: (reason: string) => void
+  readonly onLost: (reason: string, tlsFailure?: TlsFailure) => void
   /**
    * Receives exceptions from callbacks and call listeners, after which the connection is lost. If
    * unset, they are not caught.
@@ -96,6 +102,7 @@ export class ClientConnection {
   #hasFinishedCallSincePong = false
   #missedPings = 0
   #lastError: string
+  #tlsFailure: TlsFailure | undefined
   #socketError: Error | undefined
   #isEstablished = false
   #destroyed = false
@@ -127,6 +134,7 @@ export class ClientConnection {
     this.#contain(this.#session)
     this.#session.on('error', (error) => {
       this.#lastError = reasonOf(error)
+      this.#tlsFailure = tlsFailureOf(error.cause ?? error)
     })
     this.#session.once('remoteSettings', () => {
       this.#isEstablished = true
@@ -246,7 +254,7 @@ export class ClientConnection {
   #lose(reason: string): void {
     if (this.#destroyed) return
     this.destroy()
-    this.#options.onLost(reason)
+    this.#options.onLost(reason, this.#tlsFailure)
   }
 
   #schedulePing(): Timer {
@@ -387,7 +395,7 @@ export class ClientCall {
     if (text === undefined) return
     const code = /^\d{1,2}$/.test(String(text)) ? Number(text) : statusCodes.unknown
     const message = percentDecode(String(headers['grpc-message'] ?? ''))
-    this.#status = { code, message, errorCode: headers[errorCodeTrailer]?.toString() }
+    this.#status = { code, message, ...readErrorTrailers((name) => headers[name]?.toString()) }
   }
 
   #onData(bytes: Buffer): void {

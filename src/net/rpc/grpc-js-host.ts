@@ -14,7 +14,7 @@ import {
 import { abridge, maxQuotedBytes } from '../../base/encoding/quoting.js'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import { maxTimerMs, setImmediate } from '../../base/time/timers.js'
-import { type CallStatus, errorCodeTrailer, type Peer } from './call-context.js'
+import { type CallStatus, errorTrailers, type Peer, statusCodes } from './call-context.js'
 import type { CallTransport } from './call-transport.js'
 import { BaseHost, type HostOptions } from './host.js'
 import type { ServerCall } from './server-call.js'
@@ -190,12 +190,13 @@ class GrpcJsCall implements CallTransport, GrpcJsListener {
     return bytes.length
   }
 
-  sendStatus({ code, message, errorCode }: CallStatus): void {
+  sendStatus(status: CallStatus): void {
+    const { code, message } = status
     // grpc-js percent-encodes the message, which throws on lone surrogates. The UTF-8 round trip
     // replaces them.
     const details = Buffer.from(message).toString()
     const metadata =
-      errorCode === undefined ? null : Metadata.fromHttp2Headers({ [errorCodeTrailer]: errorCode })
+      code === statusCodes.ok ? null : Metadata.fromHttp2Headers(errorTrailers(status))
     this.#sendStatus.call(this.#inner, { code, details, metadata })
   }
 

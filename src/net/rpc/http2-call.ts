@@ -10,7 +10,7 @@ import {
   type RequestHeaders,
   type StreamListener,
 } from '../http2/index.js'
-import { type CallStatus, errorCodeTrailer, type Peer, statusCodes } from './call-context.js'
+import { type CallStatus, errorTrailers, type Peer, statusCodes } from './call-context.js'
 import type { CallTransport, TransportCall } from './call-transport.js'
 import type { ServedMethod } from './method.js'
 import { parseTimeoutMs } from './requests/grpc-timeout.js'
@@ -416,8 +416,8 @@ function failureTrailers(status: CallStatus): OutgoingField[] {
     { name: 'grpc-status', value: String(status.code), indexing: 'none' },
     { name: 'grpc-message', value: percentEncode(status.message), indexing: 'none' },
   ]
-  if (status.errorCode !== undefined) {
-    fields.push({ name: errorCodeTrailer, value: status.errorCode, indexing: 'none' })
+  for (const [name, value] of Object.entries(errorTrailers(status))) {
+    fields.push({ name, value, indexing: 'none' })
   }
   return fields
 }

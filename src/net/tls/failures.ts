@@ -18,10 +18,7 @@ export function certificateProblem(code: string): string {
   return certificateProblems[code] ?? `failed verification (${code})`
 }
 
-const timedOut = 'the handshake timed out'
-const remoteCertificate = 'the remote certificate'
 const rejected = 'the remote side rejected the local certificate'
-const required = 'the remote side requires a client certificate'
 
 /** Descriptions of handshake failures, by OpenSSL error code pattern. */
 const handshakeProblems: readonly (readonly [RegExp, string])[] = [
@@ -29,8 +26,8 @@ const handshakeProblems: readonly (readonly [RegExp, string])[] = [
     /^ERR_SSL_(HTTP_REQUEST|WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTPS_PROXY_REQUEST)$/,
     'the remote side is not using TLS; use http:// on both sides, or https:// on both',
   ],
-  [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, timedOut],
-  [/ALERT_CERTIFICATE_REQUIRED$/, required],
+  [/^ERR_TLS_HANDSHAKE_TIMEOUT$/, 'the handshake timed out'],
+  [/ALERT_CERTIFICATE_REQUIRED$/, 'the remote side requires a client certificate'],
   [/ALERT_UNKNOWN_CA$/, `${rejected}: it is signed by an untrusted CA`],
   [/ALERT_CERTIFICATE_EXPIRED$/, `${rejected}: it has expired or is not valid yet`],
   [/ALERT_CERTIFICATE_REVOKED$/, `${rejected}: it has been revoked`],
@@ -50,23 +47,29 @@ const handshakeProblems: readonly (readonly [RegExp, string])[] = [
 
 /** Returns a readable description of a TLS error, or undefined for other errors. */
 export function describeTlsFailure(error: unknown): string | undefined {
-  const code = isError(error) && 'code' in error ? String(error.code) : ''
+  const code = codeOf(error)
   const problem = handshakeProblems.find(([pattern]) => pattern.test(code))?.[1]
   if (problem !== undefined) return problem
   if (!Object.hasOwn(certificateProblems, code)) return undefined
-  return `${remoteCertificate} ${certificateProblem(code)}`
+  return `the remote certificate ${certificateProblem(code)}`
 }
 
-/** Whether a message contains a description by {@link describeTlsFailure}, other than a timeout. */
-export function mentionsTlsFailure(message: string): boolean {
-  if (message.includes(timedOut)) return false
-  const problems = handshakeProblems.map(([, problem]) => problem)
-  return [remoteCertificate, ...problems].some((problem) => message.includes(problem))
+/** `certificate-rejected`: the remote side rejected or missed the local certificate. */
+export type TlsFailure = 'certificate-rejected' | 'other'
+
+const certificateAlert =
+  /ALERT_(CERTIFICATE_(REQUIRED|EXPIRED|REVOKED|UNKNOWN)|UNKNOWN_CA|(UNSUPPORTED|BAD)_CERTIFICATE|ACCESS_DENIED)$/
+
+/** Classifies the errors that {@link describeTlsFailure} describes, except a timeout. */
+export function tlsFailureOf(error: unknown): TlsFailure | undefined {
+  const code = codeOf(error)
+  if (describeTlsFailure(error) === undefined || code === 'ERR_TLS_HANDSHAKE_TIMEOUT')
+    return undefined
+  return certificateAlert.test(code) ? 'certificate-rejected' : 'other'
 }
 
-/** Whether a message says that the remote side rejected or missed the local certificate. */
-export function mentionsRejectedCertificate(message: string): boolean {
-  return message.includes(rejected) || message.includes(`: ${required}`)
+function codeOf(error: unknown): string {
+  return isError(error) && 'code' in error ? String(error.code) : ''
 }
 
 /**

@@ -10,8 +10,8 @@ export {
 export {
   closedReason,
   describeTlsFailure,
-  mentionsRejectedCertificate,
-  mentionsTlsFailure,
+  type TlsFailure,
+  tlsFailureOf,
 } from './failures.js'
 export { SharedCa } from './shared-ca.js'
 export { connectionOptions, connectTls, type TlsClientOptions } from './tls-client.js'

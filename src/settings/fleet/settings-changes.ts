@@ -2,7 +2,7 @@
 // access and also work on etcd. Also runs in the browser.
 
 import type { ByteString } from '../../base/encoding/byte-string.js'
-import type { SkippedRevisions } from '../../base/errors/skipped-revisions.js'
+import type { SkippedRevisions } from '../../base/errors/error-fields.js'
 import { belongsToClient } from '../../domain/keys/client-keys.js'
 import { isSameMark, markOf, type PrefixMark } from './instance-report.js'
 import type { Scope } from './survey.js'

@@ -61,9 +61,8 @@ export function objectionOf(
   error: unknown,
   stored: (key: string) => Buffer = (key) => Buffer.from(key),
 ): Objection {
-  if (error instanceof ExpansionError) return { key: stored(error.key), reason: error.reason }
-  if (!(error instanceof UnreadableValueError)) return { reason: messageOf(error) }
-  return { key: stored(error.key), reason: error.message.slice(`${quote(error.key)}: `.length) }
+  const namesKey = error instanceof ExpansionError || error instanceof UnreadableValueError
+  return namesKey ? { key: stored(error.key), reason: error.reason } : { reason: messageOf(error) }
 }
 
 /**

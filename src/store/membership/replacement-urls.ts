@@ -19,6 +19,7 @@ export function requireRecordedUrls(
   throw new MetastoreError(
     'permission-denied',
     `authentication is enabled and peers have no certificates, so member ${id} can only be replaced at its recorded peer URL; to move it, first run as root: etcdctl member update ${id} --peer-urls=${shellWord(excerpt(peerUrls.join(',')))}`,
+    { fields: { hasMoved: true } },
   )
 }
 

@@ -37,7 +37,9 @@ export function violationError(report: ViolationReport): MetastoreError {
   if (hidden === 1) parts.push('1 violation in keys that you may not read')
   if (hidden > 1) parts.push(`${hidden} violations in keys that you may not read`)
   if (more > 0) parts.push(`and ${more} more`)
-  return new MetastoreError('schema-violation', start + parts.join('; '))
+  // Only `schema set` lists them, so a rejected write does not carry them twice.
+  const fields = isStored ? { violations: parts } : undefined
+  return new MetastoreError('schema-violation', start + parts.join('; '), { fields })
 }
 
 export function noValidator(prefix: ByteString): MetastoreError {

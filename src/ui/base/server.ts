@@ -1,3 +1,5 @@
+import { type ErrorFields, knownFields } from '../../base/errors/error-fields.js'
+import { fieldsInOldText } from '../../base/errors/old-texts.js'
 import { bytesOf, textOf } from './bytes.js'
 import { type Reply, send } from './connection.js'
 import { inPlainWords } from './plain-words.js'
@@ -7,23 +9,33 @@ import { isWrite } from './writes.js'
 const inconclusiveCodes = new Set([0, 4, 14])
 const unknownOutcome = '; the outcome is unknown, so check whether the change was applied'
 
+/** The body of an error response. */
+interface ErrorBody {
+  readonly code?: number
+  readonly message?: string
+  readonly error_code?: string
+  readonly error_fields?: unknown
+}
+
 /** A failed request. */
 export class CallError extends Error {
   /** The gRPC status code, or 0 without a valid response. */
   readonly code: number
   /** Whether credentials are missing or expired. */
   readonly needsLogIn: boolean
-  /** The flag and value that would make the server accept this page's address. */
-  readonly missingSetting: string | undefined
+  /** Whether a write would leave its prefix invalid under a stored schema. */
+  readonly violatesSchema: boolean
+  readonly fields: ErrorFields
 
-  constructor(code: number, message: string, isOfWrite = false) {
+  constructor(code: number, message: string, isOfWrite = false, body: ErrorBody = {}) {
     super(inPlainWords(message) + (isOfWrite && inconclusiveCodes.has(code) ? unknownOutcome : ''))
     this.code = code
     this.needsLogIn =
       code === 16 ||
       message === 'etcdserver: revision of auth store is old' ||
       message === 'etcdserver: user name is empty'
-    this.missingSetting = /^requests from origin .*; use (--.*) to allow them$/.exec(message)?.[1]
+    this.violatesSchema = body.error_code === 'schema-violation'
+    this.fields = knownFields(body.error_fields) ?? fieldsInOldText(message) ?? {}
   }
 
   /** Whether the error says nothing about the data, and the same request can succeed later. */
@@ -33,11 +45,6 @@ export class CallError extends Error {
 
   get isForbidden(): boolean {
     return this.code === 7
-  }
-
-  /** Whether a write would leave its prefix invalid under a stored schema. */
-  get violatesSchema(): boolean {
-    return this.code === 3 && this.message.startsWith('the settings would not match the schema')
   }
 
   /** Whether the revision is compacted, or in the future. */
@@ -137,7 +144,7 @@ export class Server {
     const reply = await this.#send(`v3/${path}`, options, signal)
     const isOfWrite = isWrite(path, request)
     if (reply === undefined) throw noResponse(isOfWrite)
-    let result: Response & { code?: number; message?: string }
+    let result: Response & ErrorBody
     try {
       result = JSON.parse(reply.body)
     } catch {
@@ -145,7 +152,7 @@ export class Server {
       throw new CallError(0, message, isOfWrite)
     }
     if (reply.status === 200) return result
-    throw new CallError(result.code ?? 2, result.message ?? '', isOfWrite)
+    throw new CallError(result.code ?? 2, result.message ?? '', isOfWrite, result)
   }
 
   async metrics(): Promise<string> {

@@ -1,4 +1,3 @@
-import { parseSkipped } from '../../base/errors/skipped-revisions.js'
 import { isRecordKey } from '../../domain/keys/client-keys.js'
 import {
   checkScopeCount,
@@ -145,7 +144,7 @@ export function pastOf(server: Server): ReadPast {
     const request = { ...rangeOf(scope), from_revision: revision, to_revision: revision }
     return server.call('metastore/history/diff', request).then(
       () => undefined,
-      (error: Error) => parseSkipped(error.message),
+      (error: unknown) => (error instanceof CallError ? error.fields.skipped : undefined),
     )
   }
   return read

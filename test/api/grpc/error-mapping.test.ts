@@ -1,8 +1,9 @@
 import { status } from '@grpc/grpc-js'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { statusNumbers } from '../../../src/api/grpc/error-mapping.js'
 import { type ErrorCode, errorCatalogue } from '../../../src/base/errors/error-catalogue.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { connectStore } from '../../../src/client/index.js'
 import { KvService, WatchService } from '../../../src/wire/generated/services.js'
 import { PutRequest, RangeRequest } from '../../../src/wire/index.js'
 import { type ServedMember, serveMember } from './member.js'
@@ -43,6 +44,18 @@ describe('store errors', () => {
       code: 'DATA_LOSS',
       message: 'row 7 is damaged',
     })
+  })
+
+  test('fields reach the client, with any message', async () => {
+    await using member = await serveMember()
+    const store = connectStore([member.endpoint], {})
+    onTestFinished(() => store.close())
+    const fields = { violations: ['é, "%', 'b'] }
+    for (const message of ['reworded', errorCatalogue['schema-violation'].message]) {
+      member.store.failure = new MetastoreError('schema-violation', message, { fields })
+      const range = store.range({ key: Buffer.from('k') })
+      await expect(range).rejects.toMatchObject({ code: 'schema-violation', message, fields })
+    }
   })
 
   test('any other error is logged and sent as Unknown with its message', async () => {

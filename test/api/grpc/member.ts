@@ -12,6 +12,7 @@ export interface ServedMember extends AsyncDisposable {
   readonly store: FakeStore
   readonly clock: ManualClock
   readonly host: Host
+  readonly endpoint: string
   readonly client: RawClient
   /** Logged errors. */
   readonly logged: unknown[]
@@ -34,11 +35,13 @@ export async function serveMember(): Promise<ServedMember> {
     maxConcurrentStreams: 1000,
   }
   const host = newHost(testHost, options, (error) => logged.push(error))
-  const client = new RawClient(`127.0.0.1:${await host.bind('127.0.0.1', 0)}`)
+  const endpoint = `127.0.0.1:${await host.bind('127.0.0.1', 0)}`
+  const client = new RawClient(endpoint)
   return {
     store,
     clock,
     host,
+    endpoint,
     client,
     logged,
     async [Symbol.asyncDispose]() {

@@ -128,13 +128,18 @@ function parsed(line: string): JsonObject | undefined {
   }
 }
 
-/** Removes the error fields that metastore adds for clients of etcd 3.4 and 3.5. */
+/** Removes the error fields that metastore adds for its own clients, and for those of etcd 3.4 and 3.5. */
 function withoutOlderFields(body: JsonObject): JsonObject {
-  const { error, ...rest } = body
+  const { error, ...rest } = withoutOwnFields(body)
   if (typeof error === 'string' && error === body.message) return rest
   if (typeof error !== 'object') return body
   const { grpc_code: _grpcCode, http_code: _httpCode, ...status } = error as JsonObject
-  return { ...rest, error: status }
+  return { ...rest, error: withoutOwnFields(status) }
+}
+
+function withoutOwnFields(body: JsonObject): JsonObject {
+  const { error_code: _code, error_fields: _fields, ...rest } = body
+  return rest
 }
 
 function isStreamed(message: JsonObject | undefined): message is JsonObject {

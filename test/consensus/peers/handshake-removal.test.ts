@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest'
-import { identifyCaller, removedAndMisdirected } from '../../../src/consensus/peers/handshake.js'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { identifyCaller } from '../../../src/consensus/peers/handshake.js'
+import { TestPeer } from './test-peer.js'
 
 test.each([true, false])(
   'a caller of another member learns whether it was removed (%s)',
@@ -12,7 +14,27 @@ test.each([true, false])(
     const context = { metadata: (key: string) => metadata[key]?.padStart(16, '0') }
     const identify = () =>
       identifyCaller(context, { clusterId: 1n, memberId: 4n }, { isRemoved: () => isRemoved })
-    const message = isRemoved ? removedAndMisdirected : expect.not.stringContaining('removed')
+    const message = isRemoved
+      ? expect.stringContaining('removed')
+      : expect.not.stringContaining('removed')
     expect(identify).toThrow(expect.objectContaining({ code: 'member-mismatch', message }))
   },
 )
+
+test.each([
+  ['a field', 'reworded', { isCallerRemoved: true }],
+  ['the text of 0.11.0', 'another member has this address, and the caller was removed', undefined],
+])('a misdirected caller learns of its removal from %s', async (_, message, fields) => {
+  const isRemoved = () => {
+    throw new MetastoreError('member-mismatch', message, { fields })
+  }
+  await using stranger = await TestPeer.start({ id: 4n, network: { isRemoved } })
+  const { promise, resolve } = Promise.withResolvers()
+  const network = { onRemoved: (...report) => resolve(report) }
+  await using _caller = await TestPeer.start({
+    id: 2n,
+    peers: new Map([[3n, [stranger.url]]]),
+    network,
+  })
+  expect(await promise).toEqual([3n, true])
+})

@@ -35,11 +35,14 @@ describe.each(hostKinds)('a request to a %s host', (kind) => {
       message: 'etcdserver: not leader',
     })
     b.receiver.onRequest = async () => {
-      throw new MetastoreError('data-corrupt', 'row 7 is damaged — schade')
+      throw new MetastoreError('data-corrupt', 'row 7 is damaged — schade', {
+        fields: { expectedSequence: 3 },
+      })
     }
     await expect(a.transport.sendRequest(2n, request, never)).rejects.toMatchObject({
       code: 'data-corrupt',
       message: 'row 7 is damaged — schade',
+      fields: { expectedSequence: 3 },
     })
     b.receiver.onRequest = async () => {
       throw new TypeError('a mistake')

@@ -2,7 +2,6 @@
 
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { parseSkipped } from '../../../base/errors/skipped-revisions.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
@@ -17,7 +16,7 @@ interface Wanted {
 
 /** Rethrows the error, with the advice if its code is `compacted`. A backup has a skipped revision only from a history that was given up. */
 export function suggestBackup(error: unknown, wanted: Wanted): never {
-  if (!hasCode(error, 'compacted') || parseSkipped(error.message)) throw error
+  if (!hasCode(error, 'compacted') || error.fields?.skipped) throw error
   const message = `${error.message}.\n${stepsFor(wanted)}`
   throw new MetastoreError(error.code, message, { cause: error })
 }

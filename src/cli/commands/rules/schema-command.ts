@@ -39,7 +39,9 @@ export async function setSchema(
       await checkStoredSettings(store, name, { files })
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
-    await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch(listViolations)
+    await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch((error) =>
+      listViolations(error, name),
+    )
     return printResult([`Set ${subject}`], fields, command, process)
   })
 }
@@ -53,8 +55,7 @@ async function checkStoredSettings(
   const { checkPrefixes } = await import('../shared/prefix-check.js')
   const found = await checkPrefixes(store, [toByteString(Buffer.from(prefix))], () => schema)
   if (found === undefined) return
-  const heading = `the stored settings do not match the schema of ${quote(prefix)}:`
-  throw new MetastoreError('schema-violation', [heading, ...found.problems].join('\n  '))
+  throw mismatchError(prefix, found.problems)
 }
 
 /** False if the caller may not read the prefix, so that the change reports what it needs. */
@@ -67,14 +68,15 @@ async function isEmpty(store: RemoteStore, prefix: string): Promise<boolean> {
   }
 }
 
-/** Puts each violation on its own line. Separators within quotes belong to a key or a pattern. */
-function listViolations(error: unknown): never {
-  if (!hasCode(error, 'schema-violation')) throw error
-  const [, heading, list = ''] = /^([^"]*"(?:\\.|[^"\\])*":) (.*)$/s.exec(error.message) ?? []
-  if (heading === undefined) throw error
-  const violations = list.matchAll(/((?:"(?:\\.|[^"\\])*"|(?!; ).)+)(?:; )?/gs)
-  const lines = [heading, ...violations.map(([, violation]) => `  ${violation}`)]
-  throw new MetastoreError(error.code, lines.join('\n'), { cause: error })
+/** Puts each violation on its own line. A 0.11.0 member's message stays on one. */
+function listViolations(error: unknown, prefix: string): never {
+  const violations = hasCode(error, 'schema-violation') ? error.fields?.violations : undefined
+  throw violations === undefined ? error : mismatchError(prefix, violations)
+}
+
+function mismatchError(prefix: string, violations: readonly string[]): MetastoreError {
+  const heading = `the stored settings do not match the schema of ${quote(prefix)}:`
+  return new MetastoreError('schema-violation', [heading, ...violations].join('\n  '))
 }
 
 /** Runs `metastore schema get`. */

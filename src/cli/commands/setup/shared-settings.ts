@@ -26,9 +26,9 @@ export function withSharedSettings(
   paths: readonly string[],
 ): { text: string; copied: string[]; warnings: string[] } {
   // Comes first, because it reports a syntax error without quoting the file.
-  const warnings = paths
-    .flatMap((path) => readConfigFile({ text: path, origin: 'the file' }, readConfigText).warnings)
-    .filter((warning) => warning.includes('unknown setting'))
+  const warnings = paths.flatMap(
+    (path) => readConfigFile({ text: path, origin: 'the file' }, readConfigText).unknown,
+  )
   const own = settingsIn(text)
   const [first, ...others] = paths.map((path) => ({
     path,

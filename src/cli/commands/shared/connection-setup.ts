@@ -2,10 +2,15 @@
 // Every command runs this, so what few of them need is imported on use.
 
 import { quote } from '../../../base/encoding/quoting.js'
-import { configurationError, MetastoreError, messageOf } from '../../../base/errors/errors.js'
+import {
+  configurationError,
+  findCause,
+  MetastoreError,
+  messageOf,
+} from '../../../base/errors/errors.js'
 import { endpointOf } from '../../../base/network/address.js'
 import { systemClock } from '../../../base/time/clock.js'
-import { lacksCredentials, startAdvice } from '../../../client/index.js'
+import { DialError, lacksCredentials } from '../../../client/index.js'
 import type { NameResolver } from '../../../net/dns/index.js'
 import { printProblem } from '../../output/printing.js'
 import { clientFlags } from '../../parsing/command-definition.js'
@@ -60,20 +65,20 @@ export async function completeConnection(
 /** Adds a line on what to do if credentials are missing or no server is running. */
 export function withAdvice(error: unknown, { name }: Subcommand): unknown {
   if (!(error instanceof MetastoreError)) return error
-  const advice = adviceOn(error.message, name)
+  const advice = adviceOn(error, name)
   if (advice === undefined) return error
   return new MetastoreError(error.code, `${error.message}\n${advice}`, { cause: error })
 }
 
-function adviceOn(message: string, name: Subcommand['name']): string | undefined {
+function adviceOn(error: MetastoreError, name: Subcommand['name']): string | undefined {
   const isMirror = name === 'mirror'
-  if (lacksCredentials(message)) {
+  if (lacksCredentials(error.message)) {
     return isMirror
       ? 'authentication is enabled: pass --from-user or --to-user NAME:PASSWORD'
       : 'authentication is enabled: pass --user NAME:PASSWORD, or set ETCDCTL_USER'
   }
   // In an outage, a new server would be empty, and could take the place of a member.
-  const start = name === 'status' ? undefined : startAdvice(message)
+  const start = name === 'status' ? undefined : findCause(error, DialError)?.startAdvice
   if (start === undefined || isMirror) return start
   return `${start}; to use another server, pass --endpoints or set ETCDCTL_ENDPOINTS`
 }

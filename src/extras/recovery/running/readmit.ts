@@ -46,10 +46,7 @@ export async function readmit(
         ? roster.expected.some((each) => peerUrls.every((url) => each.peerUrls.includes(url)))
         : isAmong(roster.expected, request) || hasLostNobody(roster)
     if (isAdmitted) return store.cluster.readmitMember(peerUrls, membershipId)
-    throw new MetastoreError(
-      'permission-denied',
-      'the cluster does not expect a member at this peer URL',
-    )
+    throw notAMember('the cluster does not expect a member at this peer URL')
   }
   const call = { action: 'Cluster.MemberReadmit', request: { peerUrls } }
   return (await (audit ? audit.recordOutcome(call, add) : add())).member?.id
@@ -64,8 +61,7 @@ export async function requireNotRemoved(
   const isKnown =
     isAmong(roster.expected, request) || request.certificate?.name === request.replaces
   if (isKnown || roster.namesEveryRemoval) return
-  throw new MetastoreError(
-    'permission-denied',
+  throw notAMember(
     "the cluster cannot tell this machine from a removed one, because it has no member's name or peer URL",
   )
 }
@@ -108,7 +104,11 @@ function rejectDeparted({ departed, expected }: Roster, request: JoinRequest): v
   const removed = findDeparted(departed, expected, request)
   if (removed === undefined) return
   const message = `member ${excerpt(removed.name)} was removed from the cluster, and this machine has its name, certificate or address`
-  throw new MetastoreError('permission-denied', message)
+  throw notAMember(message)
+}
+
+function notAMember(message: string): MetastoreError {
+  return new MetastoreError('permission-denied', message, { fields: { hasMoved: false } })
 }
 
 /** Then an unknown machine can only be a new one, as from `cert member`. */

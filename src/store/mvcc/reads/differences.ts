@@ -1,6 +1,5 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
 import { errorCatalogue } from '../../../base/errors/error-catalogue.js'
-import { describeSkipped } from '../../../base/errors/skipped-revisions.js'
 import {
   areLostOffsets,
   belongsToClient,
@@ -183,11 +182,10 @@ export function requireReadable(revision: number, readable: Readable): void {
 /** @throws Rejection `compacted` */
 export function requireUnskipped(revision: number, { gaps }: Readable): void {
   if (!gaps?.skips(revision)) return
-  const detail = describeSkipped(revision, {
-    last: gaps.lastWritten(revision),
-    next: gaps.ceiling(revision),
-  })
-  throw new Rejection('compacted', `${errorCatalogue.compacted.message}: ${detail}`)
+  const skipped = { last: gaps.lastWritten(revision), next: gaps.ceiling(revision) }
+  const detail = `a recovery skipped revision ${revision}: the history continues from ${skipped.last} at ${skipped.next}`
+  const message = `${errorCatalogue.compacted.message}: ${detail}`
+  throw new Rejection('compacted', message, { fields: { skipped } })
 }
 
 /**

@@ -9,7 +9,7 @@ import { SharedLimit } from '../../../base/budgets/shared-limit.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { type Clock, pause } from '../../../base/time/clock.js'
 import type { AppendRequest, AppendResponse } from '../../../wire/index.js'
-import { expectedSequenceOf, maxAppendsInFlight } from '../../partitions/records/producers.js'
+import { maxAppendsInFlight } from '../../partitions/records/producers.js'
 
 /** How long an append waits while none of its missing predecessors is stored or arriving. */
 const maxGapMs = 10_000
@@ -100,7 +100,7 @@ export class AppendOrder {
       try {
         return await this.#attempt(append, send)
       } catch (error) {
-        const expected = expectedSequenceOf(error)
+        const expected = missingSequence(error, append.origin)
         if (expected === undefined) throw error
         this.#countAsEarly(append)
         if (expected > gap.expected) Object.assign(gap, { expected, sinceMs: this.#clock.nowMs() })
@@ -179,6 +179,14 @@ export class AppendOrder {
     successor.predecessorError = error
     successor.wait?.abort(undefined)
   }
+}
+
+/** The first sequence number that the partition lacks, if `error` may reject the append for a gap. */
+function missingSequence(error: unknown, { sequence }: Origin): number | undefined {
+  if (!hasCode(error, 'sequence-out-of-order')) return undefined
+  // A 0.11.0 leader does not say. Assuming a gap only delays the error: the partition checks each resend.
+  const expected = error.fields?.expectedSequence ?? sequence - 1
+  return expected >= 0 && expected < sequence ? expected : undefined
 }
 
 /** Whether the appends from `expected` on may still be on their way. */

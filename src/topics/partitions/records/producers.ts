@@ -1,4 +1,4 @@
-import { hasCode, invariant, MetastoreError } from '../../../base/errors/errors.js'
+import { invariant, MetastoreError } from '../../../base/errors/errors.js'
 import { ByteReader, ByteWriter } from '../../../consensus/wal/format.js'
 import type { AppendOrigin, BatchHeader, ProducerExpiry } from './record-batch.js'
 
@@ -138,15 +138,7 @@ function outOfOrder(id: bigint, sequence: number, next: number): MetastoreError 
     sequence > next
       ? `sequence number ${sequence} of producer ${id} is out of order: expected ${next}`
       : `sequence number ${sequence} of producer ${id} is too old: only the last ${maxAppendsInFlight} appends can be retried`
-  return new MetastoreError('sequence-out-of-order', message)
-}
-
-/**
- * The sequence number that was due, if `error` rejects an append for a gap. Read from the message,
- * which is all that a leader on another member reports.
- */
-export function expectedSequenceOf(error: unknown): number | undefined {
-  if (!hasCode(error, 'sequence-out-of-order')) return undefined
-  const match = /expected (\d+)$/.exec(error.message)
-  return match === null ? undefined : Number(match[1])
+  return new MetastoreError('sequence-out-of-order', message, {
+    fields: { expectedSequence: next },
+  })
 }

@@ -45,7 +45,7 @@ test.each([
 })
 
 /** A partition that commits in 10 ms. `append` returns the outcome and its time. */
-function setUp() {
+function setUp({ sendsFields = true } = {}) {
   const clock = new SimulatedClock()
   const order = new AppendOrder(clock, new FairBudget(1024))
   const producers = new Producers()
@@ -54,7 +54,8 @@ function setUp() {
     const send = async () => {
       const outcome = failure ?? producers.add({ ...origin, dateMs: 0 } as BatchHeader, sequence)
       await new Promise<void>((resolve) => clock.schedule(10, resolve))
-      if (typeof outcome !== 'number') throw outcome
+      if (typeof outcome !== 'number')
+        throw sendsFields ? outcome : new MetastoreError(outcome.code)
       return AppendResponse.create({ baseOffset: outcome })
     }
     const outcome = await order.append({ ...origin, topic: 't', partition: 0 }, send, options).then(
@@ -87,6 +88,22 @@ test.each([
   const { clock, append } = setUp()
   const outcome = await clock.complete(append(sequence, { timeoutMs }))
   expect(outcome).toBe(`sequence-out-of-order at ${atMs}`)
+})
+
+test('an append waits for its predecessor although a 0.11.0 leader sends no fields', async () => {
+  const { clock, append } = setUp({ sendsFields: false })
+  const early = append(1)
+  clock.schedule(100, () => void append(0))
+  expect(await clock.complete(early)).toBe('stored at 110')
+})
+
+test.each([
+  [true, 10],
+  [false, 270],
+])('an append that is too old fails (fields: %s) after %i ms', async (sendsFields, afterMs) => {
+  const { clock, append } = setUp({ sendsFields })
+  for (let sequence = 0; sequence < 20; sequence++) await clock.complete(append(sequence))
+  expect(await clock.complete(append(1))).toBe(`sequence-out-of-order at ${200 + afterMs}`)
 })
 
 test('a canceled append stops waiting, and leaves its retry waiting', async () => {
