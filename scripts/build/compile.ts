@@ -101,9 +101,15 @@ function inputOptions(entries: readonly string[]): InputOptions {
     cwd: root,
     input: Object.fromEntries(entries.map((name) => [name, join(root, 'src', `${name}.ts`)])),
     platform: 'node',
-    external: (specifier) => !specifier.startsWith('.') && !isAbsolute(specifier),
+    external: isLibrary,
     transform: { target: 'node26' },
     // A slow build on a busy machine is not worth a warning.
     checks: { bundlerTimings: false },
   }
+}
+
+/** The compiler's own helpers are inlined, because they are no dependency. */
+function isLibrary(specifier: string): boolean {
+  if (specifier.includes('@oxc-project/runtime')) return false
+  return !specifier.startsWith('.') && !isAbsolute(specifier)
 }
