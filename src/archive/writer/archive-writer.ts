@@ -123,6 +123,8 @@ export class ArchiveWriter {
   #state: WriterState = { name: 'detached' }
   #lastManifest: RunManifest | undefined
   #forkedTimeline: string | undefined
+  /** A timeline that has topic records which the cluster lacks. */
+  #leftTimeline: string | undefined
   #begunTimeline: string | undefined
   #mustFork: boolean
   #archived = { index: 0, revision: 0 }
@@ -176,8 +178,14 @@ export class ArchiveWriter {
 
   /** What a base must be labeled with. Undefined unless this member is writing. */
   get origin(): Origin | undefined {
-    if (this.#role !== 'writer' || this.#tenure === undefined) return undefined
-    return { timeline: this.#tenure.run.manifest.timeline, writer: this.#id }
+    const { timeline } = this
+    return this.#role === 'writer' && timeline ? { timeline, writer: this.#id } : undefined
+  }
+
+  /** The one that this member adds to, in any role. */
+  get timeline(): string | undefined {
+    const timeline = this.#tenure?.timeline
+    return timeline === this.#leftTimeline ? undefined : timeline
   }
 
   /** The last timeline that this process began. */
@@ -220,6 +228,14 @@ export class ArchiveWriter {
     const state = this.#state
     if (isOutrun(state) && state.name !== 'leaving-gap')
       this.#enter({ ...state, name: 'leaving-gap' })
+  }
+
+  /** Begins the next generation, unless another member has. Ignores any timeline but the present one. */
+  leave(timeline: string): void {
+    if (timeline !== this.timeline) return
+    this.#leftTimeline = timeline
+    this.#forkedTimeline = undefined
+    this.#sleep.abort(undefined)
   }
 
   /** Called after this member has stored a file of the archive. */
@@ -323,7 +339,7 @@ export class ArchiveWriter {
     if (tenure === undefined) return pollMs
     if (this.#role === 'writer') this.#distrustDiffering(tenure)
     if (!tenure.hasBase && this.#role === 'writer') this.#requestBase()
-    if (!(await this.#isIntact(tenure))) {
+    if (this.timeline === undefined || !(await this.#isIntact(tenure))) {
       this.#enter({ name: 'detached' })
       return 0
     }
@@ -428,6 +444,7 @@ export class ArchiveWriter {
     const hashes = this.#hashes
     const run = await RunWriter.open(manifest, { put, compress, runSegments, hashes, log })
     this.#mustFork = false
+    this.#leftTimeline = undefined
     if (start.kind === 'new') this.#begunTimeline = timeline
     this.#gaps.began(start, after)
     const tenure: Tenure = {
@@ -475,7 +492,7 @@ export class ArchiveWriter {
         hasForkedFrom(target, found.timeline, ancestry, signal),
       ))
     const start: StartingPoint =
-      this.#mustFork || isReplaced || hasForked
+      this.#mustFork || isReplaced || hasForked || found.timeline === this.#leftTimeline
         ? { kind: 'new', timeline: this.#forkedTimeline ?? timelines.next }
         : found
     if (start.kind === 'new' && mustCatchUp) {

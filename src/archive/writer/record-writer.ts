@@ -1,5 +1,6 @@
 import {
   abortable,
+  type CancelSignal,
   CancelSource,
   toAbortSignal,
   withLinkedSource,
@@ -14,13 +15,13 @@ import { isTargetUnavailable } from '../target/index.js'
 import { lagSince } from './lag.js'
 import type { RecordCheck } from './record-check.js'
 import type { FedPage, FedPartition, RecordFeed } from './record-feed.js'
+import { findRewound, parallelReads, showsRewind } from './record-rewinds.js'
 import { type RecordRunOptions, RecordRuns } from './record-run.js'
 import { RecordSpace } from './record-space.js'
 import { TargetCalls } from './target-calls.js'
 
-/** With pages of about 1 MiB, these two bound the writer's memory. */
+/** Bounds the writer's memory. */
 const segmentBytes = 8 * 1024 * 1024
-const parallelReads = 8
 const timeoutMs = 120_000
 const maxRetryMs = 10_000
 const checkRetryMs = 10 * 60_000
@@ -47,6 +48,8 @@ export interface RecordWriterOptions extends Omit<RecordRunOptions, 'put'>, Agre
   /** The time of the last write to the keys. */
   readonly keysMs: () => number
   readonly onStored: (key: string) => void
+  /** Called if a partition lacks records that this timeline has. Nothing of the partition is added to it. */
+  readonly onRewind: (timeline: string) => void
   readonly onGap?: (() => void) | undefined
 }
 
@@ -139,6 +142,28 @@ export class RecordWriter {
   /** Call before keys are archived, so that the records do not appear older than them. */
   noteKeys(): void {
     if (this.#needsConfirmation()) this.#idle?.abort(new MetastoreError('request-canceled'))
+  }
+
+  /**
+   * Calls `onRewind` if that is due. It waits for no round, because rounds pause while the keys lack a base.
+   * @throws an error of a target that is unavailable
+   */
+  async compare(timeline: string, signal: CancelSignal): Promise<void> {
+    const { clock, target } = this.#options
+    const feed = this.#options.feed()
+    const runs = this.#runs?.origin.timeline === timeline ? this.#runs : undefined
+    const unknown = feed?.partitions().filter((each) => !runs?.isContinuedBy(each)) ?? []
+    if (feed === undefined || unknown.length === 0) return
+    const readTip = () =>
+      new TargetCalls(clock, signal)
+        .run(timeoutMs, (limited) => new RecordReader(target, limited).tip(timeline))
+        .catch((error: unknown) => {
+          // The rounds report a file that cannot be read, which must not hold up the keys for good.
+          if (signal.aborted || isTargetUnavailable(error)) throw error
+        })
+    const tip = runs ?? (await readTip())
+    const rewound = tip && (await findRewound(feed, unknown, tip.cursors, signal))
+    if (rewound) this.#noteRewind(rewound, timeline)
   }
 
   /** Finds out again where the archive ends. The records count as behind until then. */
@@ -279,6 +304,10 @@ export class RecordWriter {
     const firstOffsets = new Map<bigint, number>()
     const changed = new Set(await feed.findChanged(this.#ends(online), this.#closing))
     const due = online.filter((each) => changed.has(each.groupId) || !runs.isContinuedBy(each))
+    // A chain with a hole begins again, so its pages would show no rewind.
+    const broken = due.filter(({ groupId }) => runs.broken.has(groupId))
+    const rewound = await findRewound(feed, broken, runs.cursors, this.#closing)
+    if (rewound) return this.#noteRewind(rewound, runs.origin.timeline)
     const queue = due.map((each) => ({
       ...each,
       pages: feed.pages(each.groupId, runs.resumeAt(each.groupId), this.#closing),
@@ -303,6 +332,8 @@ export class RecordWriter {
         return { each, page }
       })
       for (const { each, page } of await Promise.all(reading)) {
+        if (page && showsRewind(page, runs.resumeAt(each.groupId)))
+          return this.#noteRewind(each, runs.origin.timeline)
         if (page === undefined || !this.#hasRoomFor(each, page)) {
           seenMs.delete(each.groupId)
           continue
@@ -342,6 +373,17 @@ export class RecordWriter {
       { partition },
     )
     return false
+  }
+
+  /** Ends the round, and so returns no partition as complete. */
+  #noteRewind({ name: partition }: FedPartition, timeline: string): GroupIds {
+    this.#warnings.warn(
+      'a partition lacks records that the backup has, as on an old disk; their timeline keeps them',
+      { partition, timeline },
+    )
+    this.#runs = undefined
+    this.#options.onRewind(timeline)
+    return new Set()
   }
 
   #noteGap({ name: partition }: FedPartition, records: number): void {

@@ -135,8 +135,8 @@ export const problemRemedies = {
       [
         '1. Stop all members, the leader last, and any other cluster that writes to the backup.',
         "2. On the leader's machine, choose the data.",
-        `   To restore the backup's revisions, run: \`${restore}\``,
-        `   To keep this cluster and abandon those revisions, run: \`${keep}\``,
+        `   To restore the backup's revisions and records, run: \`${restore}\``,
+        `   To keep this cluster and abandon those, run: \`${keep}\``,
         rejoinSteps(`\`${rejoin}\``),
       ].join('\n'),
   }),
@@ -188,7 +188,7 @@ export const problemRemedies = {
   'keep-running-cluster': destructive({
     commands: () => [acceptCommand('backup-not-current')],
     text: ([accept]) =>
-      `To keep this cluster without a restart, and give up the revisions that only the backup has, run \`${accept}\` on a member's machine.`,
+      `To keep this cluster without a restart, and give up the revisions and records that only the backup has, run \`${accept}\` on a member's machine.`,
   }),
   'free-memory': destructive({
     commands: () => ['metastore compact now', 'metastore top'],

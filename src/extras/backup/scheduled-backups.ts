@@ -418,7 +418,7 @@ export class ScheduledBackups {
         hash: state.hashes[kind],
       })),
     }
-    await abortable(archive.beforeManifest(base.position), signal)
+    await abortable(archive.beforeManifest(base.position, base.timeline), signal)
     const { key, bytes } = encodeBase(base, state.applyState)
     await target.put(key, bytes, { signal })
     archive.onBase(base)

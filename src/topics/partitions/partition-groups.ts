@@ -274,6 +274,11 @@ export class PartitionGroups {
     return this.#replica(id).reader.exportRecords(range)
   }
 
+  /** The time of the replica's last committed batch, or 0 if it has none. */
+  async lastAppendMs(id: bigint): Promise<number> {
+    return this.#replica(id).reader.lastAppendMs()
+  }
+
   /**
    * On the leader, proposes removal of records beyond retention, without waiting for the commit.
    * No-op on followers.

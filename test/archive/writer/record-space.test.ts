@@ -66,6 +66,7 @@ test("the topic that fills the backup's disk waits first, and catches up once th
     isWriter: () => true,
     origin: () => origin,
     onStored: () => {},
+    onRewind: () => {},
   })
   const archived = async () => {
     await clock.advance(5000)

@@ -1,5 +1,7 @@
 import { describeArchive, summarizeArchive } from '../../../src/domain/problems/archive-summary.js'
+import { chooseRunningTimeline } from '../../../src/extras/backup/choose-timeline.js'
 import { put } from '../scenarios/requests.js'
+import { bucketUrl } from '../world/bucket.js'
 import { backupFlags } from './site.js'
 import { TopicSite } from './topic-site.js'
 
@@ -17,6 +19,16 @@ export async function archive(site: TopicSite, ...records: string[]) {
     await site.append(record)
     await site.cluster.advance(2000)
   }
+}
+
+/** Runs `accept backup-not-current` on a machine of its own. */
+export async function acceptNotCurrent({ cluster }: TopicSite): Promise<void> {
+  const running = cluster
+    .machine('z')
+    .runCommand(async ({ openBackupTarget, clock }) =>
+      chooseRunningTimeline(await openBackupTarget(bucketUrl, {}), clock),
+    )
+  await cluster.complete(running, 90_000)
 }
 
 export function statusOf({ cluster }: TopicSite, reachable = cluster.running): string {

@@ -25,7 +25,7 @@ test.for([
     const { site, cluster, revert } = await appendedSince(names, replicas, before)
     revert(old)
     await start(site)
-    await site.append('later')
+    await site.append('later', undefined, 1n)
     await site.expectRecords(...before, 'second', 'third', 'later')
     await cluster.advance(settleMs)
     expect(await site.problems()).toEqual([])
@@ -161,18 +161,6 @@ describe('no partition is held', () => {
     expect(await site.read(0)).toEqual([])
     expect(wasHeld(site)).toBe(false)
   })
-})
-
-test('an old disk serves if the backup is unreachable, and keeps what it then appends', async () => {
-  const { site, cluster, revert } = await appendedSince('a', 1)
-  revert('a')
-  cluster.bucket.isUnreachable = () => true
-  await start(site)
-  await site.append('later')
-  site.killAll()
-  cluster.bucket.isUnreachable = () => false
-  await start(site)
-  await site.expectRecords('first', 'later')
 })
 
 test('a restart reads only the latest record segments', async () => {

@@ -3,8 +3,13 @@ import { backupFlags } from './site.js'
 import { TopicSite } from './topic-site.js'
 
 /** `revert` kills every member, and puts back the named disks, which lack `second` and `third`. */
-export async function appendedSince(names: string, replicas: number, before = ['first']) {
-  const site = await TopicSite.open({ flags: backupFlags, names, replicas })
+export async function appendedSince(
+  names: string,
+  replicas: number,
+  before = ['first'],
+  flags: string[] = [],
+) {
+  const site = await TopicSite.open({ flags: [...backupFlags, ...flags], names, replicas })
   const { cluster } = site
   await cluster.advance(3000)
   await archive(site, ...before)
@@ -23,8 +28,13 @@ export async function start(site: TopicSite, names: Iterable<string> = site.name
 }
 
 /** Every member returns on its old disk while the backup is unreachable, and appends `records`. */
-export async function startedUnchecked(names: string, replicas: number, records: string[]) {
-  const { site, cluster, revert } = await appendedSince(names, replicas)
+export async function startedUnchecked(
+  names: string,
+  replicas: number,
+  records: string[],
+  flags: string[] = [],
+) {
+  const { site, cluster, revert } = await appendedSince(names, replicas, ['first'], flags)
   revert(names)
   cluster.bucket.isUnreachable = () => true
   await start(site)

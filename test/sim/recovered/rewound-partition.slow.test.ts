@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { BackupFeed } from '../../../src/topics/controller/routing/backup-feed.js'
-import { archive, archived, statusOf, writerFirst } from './archived-site.js'
+import { acceptNotCurrent, archive, archived, writerFirst } from './archived-site.js'
 import { settleMs } from './site.js'
 
 test.each([
@@ -46,7 +46,8 @@ test.each([
   await site.append('later', [partition])
   resumed.resolve()
   await cluster.advance(settleMs)
-  expect(statusOf(site)).toContain('up to date')
+  expect(await site.problems()).toContain('backup-not-current')
+  await acceptNotCurrent(site)
   site.killAll()
   await site.loseAll()
   expect(await site.read(partition)).toEqual(['first', 'later'])

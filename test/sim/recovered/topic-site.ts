@@ -43,10 +43,18 @@ export class TopicSite extends Site {
     return found.topic.partitions.findIndex(({ replicas }) => replicas[0].name === name)
   }
 
-  async append(record: string, partitions = [...this.names.keys()]): Promise<void> {
+  /** @param producerId lets the member retry after a failed connection */
+  async append(
+    record: string,
+    partitions = [...this.names.keys()],
+    producerId = 0n,
+  ): Promise<void> {
     const records = [Buffer.from(record)]
     for (const partition of partitions)
-      await this.call('append', wire.AppendRequest.create({ topic, partition, records }))
+      await this.call(
+        'append',
+        wire.AppendRequest.create({ topic, partition, records, producerId }),
+      )
   }
 
   async read(partition: number): Promise<string[]> {

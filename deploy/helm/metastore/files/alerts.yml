@@ -386,8 +386,8 @@ groups:
             Restore the earlier data, or keep the new cluster:
             1. Stop all members, the leader last, and any other cluster that writes to the backup.
             2. On the leader's machine, choose the data.
-               To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`
-               To keep this cluster and abandon those revisions, run: `metastore recover --config-file FILE --from local`
+               To restore the backup's revisions and records, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`
+               To keep this cluster and abandon those, run: `metastore recover --config-file FILE --from local`
             3. Start that member.
             4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
             5. Start those members.
@@ -400,11 +400,11 @@ groups:
         annotations:
           summary: A restore would not choose this cluster
           description: |-
-            If a copy or an unrelated cluster shares the backup, first give that its own `--backup-directory`. To keep this cluster without a restart, and give up the revisions that only the backup has, run `metastore accept backup-not-current --config-file FILE` on a member's machine. Or choose with a restart:
+            If a copy or an unrelated cluster shares the backup, first give that its own `--backup-directory`. To keep this cluster without a restart, and give up the revisions and records that only the backup has, run `metastore accept backup-not-current --config-file FILE` on a member's machine. Or choose with a restart:
             1. Stop all members, the leader last, and any other cluster that writes to the backup.
             2. On the leader's machine, choose the data.
-               To restore the backup's revisions, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`
-               To keep this cluster and abandon those revisions, run: `metastore recover --config-file FILE --from local`
+               To restore the backup's revisions and records, run: `metastore recover --config-file FILE --from backup --timeline TIMELINE`
+               To keep this cluster and abandon those, run: `metastore recover --config-file FILE --from local`
             3. Start that member.
             4. On each other machine, run: `metastore recover --config-file FILE --from cluster`
             5. Start those members.

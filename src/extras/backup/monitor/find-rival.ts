@@ -1,4 +1,10 @@
-import { type Catalogue, findSharedRevision, originsOf } from '../../../archive/format/index.js'
+import {
+  type Catalogue,
+  findSharedRevision,
+  originsOf,
+  RecordReader,
+  unforkedId,
+} from '../../../archive/format/index.js'
 import type { Target } from '../../../archive/target/index.js'
 import { restorableTimeline, rivalsOf } from '../../../archive/writer/index.js'
 import { toHexId } from '../../../base/ids.js'
@@ -31,7 +37,11 @@ export async function findRival(
     )
     const isEarlier = !originsOf(timeline).includes(written)
     const isUnused = isNew && isEarlier && timeline.clusterId === toHexId(identity.clusterId)
-    rivals.push({ timeline, sharedRevision, restoredRevision, isUnused })
+    const hasRecords = await new RecordReader(target, signal).runs(unforkedId(timeline)).then(
+      (runs) => runs.length > 0,
+      () => true,
+    )
+    rivals.push({ timeline, sharedRevision, restoredRevision, isUnused, hasRecords })
   }
   return rivals.sort((a, b) => lackedRevisions(a) - lackedRevisions(b)).at(-1)
 }

@@ -146,7 +146,8 @@ function ownCost({ sharedRevision, restoredRevision }: Rival, revision: number):
 
 export function rivalProblem(rival: Rival, { location, revision }: Subject): Problem {
   const { id, end } = rival.timeline
-  const costs = `a restore gives up ${ownCost(rival, revision)}, and keeping this cluster gives up ${describeCount(lackedRevisions(rival))} of the backup`
+  const records = rival.hasRecords ? '; either choice may also give up topic records' : ''
+  const costs = `a restore gives up ${ownCost(rival, revision)}, and keeping this cluster gives up ${describeCount(lackedRevisions(rival))} of the backup${records}`
   const found = rival.isUnused
     ? problem(
         'backup-unused',

@@ -40,6 +40,8 @@ export interface Rival {
   readonly restoredRevision: number
   /** Whether it is an earlier life of this cluster, which then started empty. */
   readonly isUnused: boolean
+  /** Whether it may have topic records, which take no revision. */
+  readonly hasRecords: boolean
 }
 
 export interface BackupView {

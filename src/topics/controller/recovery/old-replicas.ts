@@ -80,6 +80,10 @@ export class OldReplicas {
       invariant(archived !== undefined, 'only an archived partition can be behind its archive')
       // The write applies only to this lineage, which may be newer than the cached one.
       if (lineage?.hold || !status || !endsBeforeArchive(status, lineage, archived)) continue
+      if (await this.#hasAppendedSince(id, archived)) {
+        this.#unreached.delete(id)
+        continue
+      }
       old.set(id, standing)
       logger.warn(
         'a partition lacks records that the backup has, as on an old disk; recovering it',
@@ -92,6 +96,13 @@ export class OldReplicas {
       )
     }
     await held.hold(old, signal)
+  }
+
+  /** Each side then has acknowledged records that the other lacks. The archive's writer reports that, and the operator decides. */
+  async #hasAppendedSince(groupId: bigint, { last }: ArchivedEnd): Promise<boolean> {
+    // A hold also deals with a replica that cannot be read.
+    const lastMs = await this.#options.groups.lastAppendMs(groupId).catch(() => 0)
+    return lastMs > (last?.dateMs ?? Number.POSITIVE_INFINITY)
   }
 
   /** Whether this member still leads, and has applied every committed record. */

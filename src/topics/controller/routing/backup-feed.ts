@@ -6,6 +6,7 @@ import {
   type BrokerRequest,
   ExportRecordsRequest,
   ExportRecordsResponse,
+  LogEndResponse,
   type PartitionOffset,
   ReadRequest,
   ReadResponse,
@@ -122,6 +123,8 @@ export class BackupFeed {
       await this.#ask(line, { groupId, read, roomBytes: 1 }, signal),
     )
     const isRestart = after === undefined || !isSameLine(after, line) || after.endOffset > endOffset
+    if (isRestart && after && isSameLine(after, line))
+      await this.#confirmLine(groupId, line, signal)
     let { last, endOffset: offset } = isRestart
       ? { last: undefined, endOffset: firstOffset }
       : after
@@ -146,6 +149,7 @@ export class BackupFeed {
         offset = firstOffset
         last = undefined
       } else if (repeated && crc32(batches.shift() ?? Buffer.alloc(0)) !== repeated.checksum) {
+        await this.#confirmLine(groupId, line, signal)
         return yield* this.pages(groupId, undefined, signal)
       }
       repeated = undefined
@@ -168,6 +172,12 @@ export class BackupFeed {
       }
       offset = page.nextOffset
     }
+  }
+
+  /** A leader serves before this member's metadata has its history, so an accepted loss could pass for a rewind. */
+  async #confirmLine(groupId: bigint, line: Line, signal: CancelSignal): Promise<void> {
+    const end = LogEndResponse.decode(await this.#ask(line, { groupId, logEnd: {} }, signal))
+    if (historyStartOf(end.lastTerm) > line.term) throw new MetastoreError('leader-changed')
   }
 
   async #ask(

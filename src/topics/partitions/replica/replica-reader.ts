@@ -2,6 +2,7 @@ import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { maxWaitingRequests } from '../../../base/budgets/fair-budget.js'
 import type { Clock } from '../../../base/time/clock.js'
 import { PendingRequest, PendingRequests } from '../../../consensus/driver/pending-requests.js'
+import { headerOf } from '../records/record-batch.js'
 import { type ExportedPage, type ExportRange, exportPage } from '../records/record-export.js'
 import type { ReadLimits } from '../records/record-store.js'
 import type { ReadRecords, Records } from '../records/records.js'
@@ -32,6 +33,14 @@ export class ReplicaReader {
 
   exportRecords(range: ExportRange): Promise<ExportedPage> {
     return retriable(exportPage(this.#records, range))
+  }
+
+  /** See `PartitionGroups.lastAppendMs`. */
+  async lastAppendMs(): Promise<number> {
+    const { firstOffset, endOffset } = this.#records
+    const batches = this.#records.batches(Math.max(firstOffset, endOffset - 1), endOffset, 1)
+    const [last] = (await retriable(batches.next())).value ?? []
+    return last ? headerOf(last).dateMs : 0
   }
 
   /** Called after each batch is applied. */

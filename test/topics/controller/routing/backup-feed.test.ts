@@ -3,14 +3,14 @@ import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
 import { groupIdOf } from '../../../../src/topics/controller/index.js'
 import { BackupFeed } from '../../../../src/topics/controller/routing/backup-feed.js'
 import { encodeRecords } from '../../../../src/topics/partitions/records/record-batch.js'
-import { ExportRecordsResponse, ReadResponse } from '../../../../src/wire/index.js'
+import { ExportRecordsResponse, LogEndResponse, ReadResponse } from '../../../../src/wire/index.js'
 import { FakeClock } from '../../../support/fake-clock.js'
 
 const batchOf = (record: string) =>
   encodeRecords([Buffer.from(record)], { producerId: 0n, sequence: 0 }, 1000)
 
 /** One partition, whose leader exports a record per page. */
-function setUp(records: string[]) {
+function setUp(records: string[], lastTerm = 2) {
   const topic = { id: 7, name: 't', partitions: [[1n]] }
   const leader = { leaderId: 1n, term: 2, modRevision: 10 }
   const online = new Map([
@@ -27,7 +27,8 @@ function setUp(records: string[]) {
     },
     health: { summary: () => ({}), seemsOffline: () => false },
     held: new Set(),
-    async ask(_leader, { read, exportRecords }) {
+    async ask(_leader, { read, logEnd, exportRecords }) {
+      if (logEnd) return LogEndResponse.encode({ lastIndex: 1, lastTerm })
       if (read) return ReadResponse.encode(ReadResponse.create({ endOffset: records.length }))
       const { offset } = exportRecords
       const page = { offset, nextOffset: offset + 1, batches: [batchOf(records[offset])] }
@@ -66,3 +67,22 @@ test.each([
   expect(chains.at(-1)).toEqual(later.map(batchOf))
   expect(chains).toHaveLength(later.includes('b') ? 1 : 2)
 })
+
+test.each([
+  ['fewer', ['a']],
+  ['other', ['a', 'x']],
+])(
+  '%s records are no rewind if the metadata has yet to show an accepted loss',
+  async (_, records) => {
+    const after = {
+      epoch: '',
+      term: 0,
+      endOffset: 2,
+      last: { offset: 1, checksum: 1, dateMs: 1000 },
+    }
+    const firstPage = (lastTerm: number) =>
+      setUp(records, lastTerm).feed.pages(groupIdOf(7, 0), after, new CancelSource()).next()
+    expect((await firstPage(2)).value).toMatchObject({ isRestart: true, term: 0 })
+    await expect(firstPage(1_000_001)).rejects.toMatchObject({ code: 'leader-changed' })
+  },
+)
