@@ -320,7 +320,8 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
 
   /** With `rolling`, the revision follows the store for as long as that gives the same object. */
   #updateRevision(): void {
-    const [current, staged] = [this.#current, this.#staged]
+    const current = this.#current
+    const staged = this.#staged
     const stored = this.#live?.snapshot
     if (current === undefined || staged === undefined || stored === undefined) return
     const isStored = isDeepStrictEqual(current.input, staged.input)

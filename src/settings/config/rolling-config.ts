@@ -61,7 +61,8 @@ export class RollingConfig<Values, Value> {
 
   /** Why the stored values are rejected, here or on another instance. */
   get error(): Error | undefined {
-    const [rejection, stored] = [this.#rejection, this.#live?.snapshot]
+    const rejection = this.#rejection
+    const stored = this.#live?.snapshot
     return rejection && stored && hasSameContents(rejection.snapshot, stored)
       ? rejection.error
       : undefined

@@ -75,13 +75,16 @@ export class Attendance {
 
   /** A last report may exist for only one revision, and surveys can skip some. */
   async #lastReport(key: string, goneAt: number): Promise<Instance['report'] | undefined> {
-    let [low, high] = [this.#revision, goneAt]
+    let low = this.#revision
+    let high = goneAt
     let last: KeyValue | undefined
     while (high - low > 1) {
       const middle = Math.floor((low + high) / 2)
       const found = await this.#read(key, middle)
-      if (found) [low, last] = [middle, found]
-      else high = middle
+      if (found) {
+        low = middle
+        last = found
+      } else high = middle
     }
     const parsed = last && parseReport(last.value.toString())
     return parsed && 'report' in parsed ? parsed.report : undefined

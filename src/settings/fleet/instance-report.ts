@@ -78,7 +78,8 @@ export function normalizedState({ revision, marks }: SettingsState): SettingsSta
 }
 
 export function markOf(entries: Iterable<{ readonly modRevision: number }>): PrefixMark {
-  let [keys, modRevision] = [0, 0]
+  let keys = 0
+  let modRevision = 0
   for (const entry of entries) {
     keys++
     modRevision = Math.max(modRevision, entry.modRevision)

@@ -70,7 +70,8 @@ export async function readChanges(
   }
   const { prefix } = scope
   const changes: SettingChange[] = []
-  let [entries, at] = [newest, until]
+  let entries = newest
+  let at = until
   for (let step = 1; !isSameMark(markOf(entries), mark); step++) {
     const settings = settingsOf(entries)
     const revision = await lastChange(readAcrossRecovery, settings, since, at)
@@ -128,7 +129,8 @@ function differences(
 ): SettingChange[] {
   const valuesOf = (entries: readonly PastEntry[]) =>
     new Map(entries.map(({ key, value }) => [key, value]))
-  const [before, after] = [valuesOf(earlier), valuesOf(later)]
+  const before = valuesOf(earlier)
+  const after = valuesOf(later)
   return [...new Set([...before.keys(), ...after.keys()])]
     .filter((key) => before.get(key) !== after.get(key))
     .map((key) => ({ prefix, key, revision, before: before.get(key), after: after.get(key) }))

@@ -72,7 +72,8 @@ export function readReports(entries: readonly ReportEntry[]): Reports {
   const skipped: Reports['skipped'][number][] = []
   const records: StoredRecord[] = []
   for (const entry of entries) {
-    const [key, writtenAt] = [entry.key.toString(), entry.modRevision]
+    const key = entry.key.toString()
+    const writtenAt = entry.modRevision
     if (isRolloutKey(key) && !isRecordKey(key)) continue
     const parsed = parsedEntries.get(entry) ?? parseEntry(entry)
     parsedEntries.set(entry, parsed)

@@ -151,7 +151,8 @@ export class Checkup {
       const healthyMs = Math.min(healthyPauseMs, this.bakeLeftMs || healthyPauseMs)
       await pause(clock, this.#failingSinceMs === undefined ? healthyMs : failingPauseMs, signal)
       if (signal.aborted || (this.isHealthy && !isWatched())) continue
-      const [startMs, isBaked] = [clock.nowMs(), this.bakeLeftMs === 0]
+      const startMs = clock.nowMs()
+      const isBaked = this.bakeLeftMs === 0
       const error = await this.#probeBriefly(signal)
       if (signal.aborted) return
       const wasDown = this.health === 'down'

@@ -173,7 +173,8 @@ export class FleetKeys {
         (error: unknown) => (hasCode(error, 'compacted') ? false : Promise.reject(error)),
       )
     if (await isKept(wanted)) return wanted
-    let [lost, kept] = [wanted, now]
+    let lost = wanted
+    let kept = now
     while (kept - lost > 1) {
       const middle = Math.floor((lost + kept) / 2)
       if (await isKept(middle)) kept = middle

@@ -212,7 +212,8 @@ export class Follower<Values> {
   }
 
   #departureOf(isBlameless: boolean): Departure {
-    const [run, record] = [this.#run, this.#view?.record]
+    const run = this.#run
+    const record = this.#view?.record
     // A liveness probe may be the cause, so the coordinator must count such an instance as lost.
     const isSuspect = run && this.#isOnTrial(run) && !run.checkup.isHealthy && !isBlameless
     if (isSuspect && !this.#control.failureIn(record?.trial)) return 'expire'
@@ -314,7 +315,9 @@ export class Follower<Values> {
     invariant(this.#offered !== undefined, 'a start needs an offer')
     const isStored = !live.snapshot.fromCache && live.error === undefined
     const offered = { ...this.#offered, snapshot: live.newest(this.#offered.snapshot) }
-    const [knowledge, cached, isOverdue] = [this.#knowledge, this.#cached, this.#isOverdue]
+    const knowledge = this.#knowledge
+    const cached = this.#cached
+    const isOverdue = this.#isOverdue
     const decision = decideStart({ knowledge, offered, isStored, cached, isOverdue, under })
     if (decision.kind === 'fail') this.#chosen.abort(configurationError(decision.problem))
     if (decision.kind !== 'start') return
@@ -369,7 +372,8 @@ export class Follower<Values> {
 
   #publish(): void {
     const { reporter, onRejection } = this.#options
-    const [run, view] = [this.#run, this.#view]
+    const run = this.#run
+    const view = this.#view
     if (run && isServing(run.checkup)) reporter.run(this.#snapshotOf(run))
     else reporter.stop()
     reporter.setMember(this.#statusOf(run, view), this.#presence.kind === 'idle')

@@ -62,7 +62,8 @@ export async function findChangeRevision(
       throw error
     }
   }
-  let [before, since] = [lastPutOf(state), state.revision]
+  let before = lastPutOf(state)
+  let since = state.revision
   if (before >= since) return state.marks.some(({ keys }) => keys > 0) ? since : undefined
   // If the deletion is certain, the revision of the read is closer to it than that of the last put.
   const bound = hasShrunkSince(before, state, earlier) ? state.revision : undefined
@@ -75,7 +76,10 @@ export async function findChangeRevision(
       const middle = Math.floor((before + since) / 2)
       const result = await compareAt(middle)
       if (result === 'same') since = middle
-      else [before, found] = [middle, result]
+      else {
+        before = middle
+        found = result
+      }
     }
     return found === 'other' ? since : bound
   } catch {

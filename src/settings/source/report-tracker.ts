@@ -60,7 +60,8 @@ export class ReportTracker {
     // Before the first read, a verdict is about the cache.
     const carriesOver = (judged: PrefixSnapshot): boolean =>
       judged === (previous ?? judged) && hasSameContents(snapshot, judged)
-    const [running, rejected] = [this.#running, this.#rejected]
+    const running = this.#running
+    const rejected = this.#rejected
     if (rejected && carriesOver(rejected.snapshot)) rejected.snapshot = snapshot
     if (running && carriesOver(running)) this.#running = snapshot
     else if (running && !mayFollow(snapshot, running)) this.#running = undefined
@@ -133,7 +134,8 @@ export class ReportTracker {
   }
 
   #noteChanges(snapshot: PrefixSnapshot, previous: PrefixSnapshot | undefined): void {
-    const [now, before] = [entriesOf(snapshot), entriesOf(previous)]
+    const now = entriesOf(snapshot)
+    const before = entriesOf(previous)
     const changedAt = new Map<ByteString, number>()
     const { changedAt: lastChange = 0 } = snapshot
     const deletedAt = lastChange > (previous?.revision ?? 0) ? lastChange : snapshot.revision
@@ -155,7 +157,8 @@ export class ReportTracker {
     named: ByteString | undefined,
     baseline: PrefixSnapshot | undefined,
   ): Cause {
-    const [now, good] = [entriesOf(snapshot), entriesOf(baseline)]
+    const now = entriesOf(snapshot)
+    const good = entriesOf(baseline)
     const changed = [...new Set([...now.keys(), ...good.keys()])].filter(
       (key) => !hasSameValue(now.get(key), good.get(key)),
     )
