@@ -3,7 +3,7 @@
 import { rangeOf } from '../../base/encoding/bytes.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import { readPages } from '../../client/concurrency/index.js'
 import { isAtRevision, type KeyValue, putOp, type RangeRequest } from '../../wire/index.js'
 import { isMember, reportFolderOf } from '../fleet/fleets.js'
@@ -70,7 +70,7 @@ export async function promoteStored(
       })
     } catch (error) {
       if (!isUnreported || poll === maxPolls) throw error
-      await new Promise<void>((resolve) => clock.schedule(pollMs, resolve))
+      await pause(clock, pollMs, undefined)
     }
   }
 }

@@ -98,7 +98,7 @@ export class LivePrefixes {
   readonly #turns = new Mutex()
   #hasTriedCache = false
   #inSync = false
-  #onStarted = (): void => {}
+  readonly #started = Promise.withResolvers<void>()
 
   private constructor(options: LivePrefixesOptions) {
     const { cacheFile, prefixes, onError } = options
@@ -195,17 +195,14 @@ export class LivePrefixes {
     this.#closed.addEventListener('abort', () => signal?.removeEventListener('abort', abort))
     signal?.addEventListener('abort', abort)
     if (signal?.aborted) abort()
-    const started = new Promise<void>((resolve) => {
-      this.#onStarted = resolve
-    })
     this.#follow().catch((error) => this.#stop(error))
     const fallBack = async (waitedMs: number): Promise<void> => {
       if (calls.admission?.() === 'pending' && waitedMs < loginWaitMs) {
         timer = clock.schedule(cacheAfterMs, () => void fallBack(waitedMs + cacheAfterMs))
-      } else if (await this.#turns.run(() => this.#useCache())) this.#onStarted()
+      } else if (await this.#turns.run(() => this.#useCache())) this.#started.resolve()
     }
     let timer = this.#cache && clock.schedule(cacheAfterMs, () => void fallBack(cacheAfterMs))
-    await abortable(started, this.#closed).finally(() => timer?.cancel())
+    await abortable(this.#started.promise, this.#closed).finally(() => timer?.cancel())
     // A service that exits right after its start must also leave a cache.
     await withLinkedSource(undefined, async (waited) => {
       if (this.#cache) await Promise.race([this.#cache.flush(), pause(clock, cacheAfterMs, waited)])
@@ -232,7 +229,7 @@ export class LivePrefixes {
         return true
       },
       onInterrupted: () => {
-        if (this.#accepted !== undefined) this.#onStarted()
+        if (this.#accepted !== undefined) this.#started.resolve()
         this.#setInSync(false)
       },
     })
@@ -283,7 +280,7 @@ export class LivePrefixes {
         this.#setInSync(inSync && !this.#rejected?.isLoss)
         if (!inSync) return
         onInSync()
-        this.#onStarted()
+        this.#started.resolve()
       },
     }).run()
   }

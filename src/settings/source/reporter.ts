@@ -161,10 +161,10 @@ export class Reporter {
   /** Resolves once the report is up to date, or an attempt to write it has failed. */
   flushed(): Promise<void> {
     if (this.#writing === undefined || this.#closed.aborted) return Promise.resolve()
-    return new Promise((resolve) => {
-      this.#onFlushed.push(resolve)
-      this.#wake()
-    })
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#onFlushed.push(resolve)
+    this.#wake()
+    return promise
   }
 
   /**
