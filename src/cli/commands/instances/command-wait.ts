@@ -38,13 +38,13 @@ export function waitOf(
 }
 
 /** @throws like {@link checkInstances}, or the reason of `signal`, after which the store must be closed */
-export function checkWithProgress(
+export async function checkWithProgress(
   store: InstancesStore,
   { wait, ...request }: InstancesRequest,
   process: CommandProcess,
   signal?: AbortSignal,
 ): Promise<InstancesResult> {
-  const progress = new WaitProgress(process, systemClock)
+  using progress = new WaitProgress(process, systemClock)
   const onProgress = (text: string): void => {
     if (!signal?.aborted) progress.show(text)
   }
@@ -52,5 +52,5 @@ export function checkWithProgress(
     ...request,
     wait: wait && { ...wait, onProgress },
   })
-  return abortable(checking, signal).finally(() => progress.close())
+  return await abortable(checking, signal)
 }

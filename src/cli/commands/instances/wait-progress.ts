@@ -76,7 +76,7 @@ export class WaitProgress {
     else printProblem(this.#stderr, text)
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#tick?.cancel()
     this.#line?.clear()
   }

@@ -18,7 +18,7 @@ test.each([
   const { clock, writes, progress } = open(stream, env)
   for (const text of ['a', 'a', 'b', hostileText]) progress.show(text)
   await clock.advance(5000)
-  progress.close()
+  progress[Symbol.dispose]()
   expect(writes).toEqual([
     'metastore: a\n',
     'metastore: b\n',
@@ -31,7 +31,7 @@ test('a terminal gets one line that counts the seconds, and is erased at the end
   progress.show('a')
   await clock.advance(1500)
   progress.show('b')
-  progress.close()
+  progress[Symbol.dispose]()
   expect(writes).toEqual(['\r[0 s] a\x1b[K', '\r[1 s] a\x1b[K', '\r[1 s] b\x1b[K', '\r\x1b[K'])
   expect(clock.timerCount).toBe(0)
 })
