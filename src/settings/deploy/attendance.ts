@@ -32,7 +32,7 @@ export class Attendance {
     return this.#having('vanished').map(({ instance }) => instance)
   }
 
-  /** Those of {@link vanished} for which no other instance makes up. Each makes up for only one. */
+  /** The vanished instances that have no replacement. One instance replaces at most one. */
   get missing(): Instance[] {
     const spare = new Set(this.#attendees.values())
     const takes = (gone: Attendee, fits: typeof replaces): boolean => {
