@@ -30,6 +30,35 @@ test('private members use `#`, not the `private` modifier', () => {
   expect(files.flatMap((file) => find(file, hasPrivateModifier))).toEqual([])
 })
 
+test('no declaration packs values into a tuple only to unpack them', () => {
+  const sample = [
+    'const [a, b] = [x, y]',
+    'for (let [c, d] = [0, 0]; ; ) {}',
+    'const [e, f] = [x, y] as const',
+    'const [g, h] = [x, y].map(read)',
+    'const [first] = [...xs, y]',
+    'const pair = [x, y]',
+    ';[x, y] = [y, x]',
+  ].join('\n')
+  expect(find({ path: 'a.ts', text: sample }, isPackedDeclaration)).toEqual([
+    'a.ts:1',
+    'a.ts:2',
+    'a.ts:3',
+  ])
+
+  const files = sources.filter(({ text }) => /\](: .*)? = \[/.test(text))
+  expect(files.flatMap((file) => find(file, isPackedDeclaration))).toEqual([])
+})
+
+function isPackedDeclaration({ type, id, init }: SyntaxNode): boolean {
+  if (type !== 'VariableDeclarator' || id.type !== 'ArrayPattern') return false
+  const value = init?.type === 'TSAsExpression' ? init.expression : init
+  return (
+    value?.type === 'ArrayExpression' &&
+    value.elements.every((element) => element?.type !== 'SpreadElement')
+  )
+}
+
 function isLiteralSpread({ type, argument }: SyntaxNode): boolean {
   if (type !== 'SpreadElement' && type !== 'JSXSpreadAttribute') return false
   return ['ObjectExpression', 'ArrayExpression'].includes((argument as SyntaxNode).type)
