@@ -277,6 +277,10 @@ describe('rejects', () => {
       { grpcServer: 'java' } as unknown as MetastoreOptions,
       'grpcServer: must be one of own, grpc-js',
     ],
+    [
+      { settings: { 'peer-client-cert-auth': true } },
+      "settings['peer-client-cert-auth']: has no effect",
+    ],
     [{ prot: 1 } as MetastoreOptions, 'prot: unknown option'],
     [{ port: '1' } as unknown as MetastoreOptions, 'port: '],
   ])('%j', async (options, beginning) => {

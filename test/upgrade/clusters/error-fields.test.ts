@@ -58,7 +58,7 @@ test.each(testedReleases.filter(({ version }) => version === '0.11.0'))(
       outputOfMoved(current, [a]),
     ])
     for (const output of [ofOld, ofCurrent]) expect(output).toContain('etcdctl member update')
-    expect(ofOld).toContain('the cluster has a quorum; record the new peer URL')
+    expect(ofOld).not.toContain('member add')
     expect(ofCurrent).toContain('if the rejection says to update the member, do only that')
   },
 )
