@@ -82,8 +82,6 @@ async function compileForBundlers(): Promise<void> {
   const dir = join(output, 'esm')
   await build({
     ...inputOptions(['index', 'client']),
-    // Compiles `using` away, because a bundler's parser may be older than Node.
-    transform: { target: 'es2025' },
     output: {
       ...compactText,
       dir,
@@ -102,7 +100,8 @@ function inputOptions(entries: readonly string[]): InputOptions {
     input: Object.fromEntries(entries.map((name) => [name, join(root, 'src', `${name}.ts`)])),
     platform: 'node',
     external: isLibrary,
-    transform: { target: 'node26' },
+    // Compiles `using` away. Bun 1.3 cannot load it from CommonJS, and a bundler's parser may lack it.
+    transform: { target: 'es2025' },
     // A slow build on a busy machine is not worth a warning.
     checks: { bundlerTimings: false },
   }
