@@ -7,34 +7,49 @@ interface Change {
   readonly bytes: Buffer
 }
 
-/** A growable buffer with amortized appends. */
+/** Backs every write of zeros up to this size. Most of a WAL segment is filled with them. */
+const zeros = Buffer.alloc(2 * 1024 * 1024)
+
+function copyOf(bytes: Uint8Array): Buffer {
+  if (bytes[0] !== 0) return Buffer.from(bytes)
+  const shared = zeros.subarray(0, bytes.length)
+  return shared.equals(bytes) ? shared : Buffer.from(bytes)
+}
+
+/** A growable buffer with amortized appends. Trailing zeros take no memory. */
 class Content {
   length = 0
-  /** Zero-filled beyond the content. */
+  /** Zero-filled beyond the content. Content beyond it is zero. */
   private memory = Buffer.alloc(0)
 
-  get bytes(): Buffer {
-    return this.memory.subarray(0, this.length)
+  read(length: number, position: number): Buffer {
+    const available = Math.max(0, Math.min(length, this.length - position))
+    const held = this.memory.subarray(position, position + available)
+    if (held.length === available) return Buffer.from(held)
+    const padded = Buffer.alloc(available)
+    held.copy(padded)
+    return padded
   }
 
   patch({ position, bytes }: Change): void {
-    this.resize(Math.max(this.length, position + bytes.length))
+    const end = position + bytes.length
+    if (end > this.memory.length && bytes.buffer !== zeros.buffer) {
+      const larger = Buffer.alloc(Math.max(end, 2 * this.memory.length))
+      this.memory.copy(larger, 0, 0, this.length)
+      this.memory = larger
+    }
     bytes.copy(this.memory, position)
+    this.length = Math.max(this.length, end)
   }
 
   resize(length: number): void {
-    if (length > this.memory.length) {
-      const larger = Buffer.alloc(Math.max(length, 2 * this.memory.length))
-      this.bytes.copy(larger)
-      this.memory = larger
-    }
-    if (length < this.length) this.memory.fill(0, length, this.length)
+    this.memory.subarray(length, this.length).fill(0)
     this.length = length
   }
 
-  become({ bytes }: Content): void {
-    this.memory = Buffer.from(bytes)
-    this.length = bytes.length
+  become({ memory, length }: Content): void {
+    this.memory = Buffer.from(memory.subarray(0, length))
+    this.length = length
   }
 }
 
@@ -53,11 +68,11 @@ export class SimulatedFile {
   }
 
   read(length: number, position: number): Buffer {
-    return Buffer.from(this.cached.bytes.subarray(position, position + length))
+    return this.cached.read(length, position)
   }
 
   write(bytes: Uint8Array, position: number): void {
-    const change = { position, bytes: Buffer.from(bytes) }
+    const change = { position, bytes: copyOf(bytes) }
     this.cached.patch(change)
     this.unsynced.push(change)
   }
@@ -86,15 +101,11 @@ export class SimulatedFile {
     this.cached.become(this.stored)
   }
 
-  /** The on-disk bytes, for tests to inspect or corrupt. */
-  get storedBytes(): Buffer {
-    return this.stored.bytes
-  }
-
   /** Inverts one bit, both on disk and in the page cache. */
   corrupt(position: number, bit: number): void {
-    for (const { bytes } of [this.cached, this.stored]) {
-      if (position < bytes.length) bytes[position] = (bytes[position] as number) ^ (1 << bit)
+    for (const content of [this.cached, this.stored]) {
+      const [byte] = content.read(1, position)
+      if (byte !== undefined) content.patch({ position, bytes: Buffer.of(byte ^ (1 << bit)) })
     }
   }
 
