@@ -60,6 +60,9 @@ const random = 'test/**/*.random.test.ts'
 /** Tests that take long and that few changes can break. `.ci/run` leaves them out of every project. */
 const rare = 'test/**/*.rare.test.ts'
 
+/** Unlike the other tests of real clusters, these apply no load, so they can run side by side. */
+const incidents = 'test/cluster/recover/*.test.ts'
+
 /** Needs Go, Python and Java, unlike the rest of its folder. */
 const clientExamples = 'test/compat/docs/etcd-clients.rare.test.ts'
 
@@ -85,12 +88,13 @@ const projects: Projects = {
   simulation: {
     ...ordinary,
     include: [`${simulated}/**/*.{slow,rare}.test.ts`, ...repeated([`${simulated}/**/*.test.ts`])],
-    // `.ci/run` runs these at low priority.
-    testTimeout: Math.max(900_000, ordinary.testTimeout),
-    hookTimeout: 900_000,
+    // `.ci/run` runs these at low priority, so they hardly advance during its `slow` job.
+    testTimeout: Math.max(1_800_000, ordinary.testTimeout),
+    hookTimeout: 1_800_000,
   },
   bench: { ...ordinary, execArgv: [], include: ['test/bench/**/*.{slow,rare}.test.ts'] },
-  cluster: { ...cluster, include: ['test/cluster/**/*.test.ts'] },
+  cluster: { ...cluster, include: ['test/cluster/**/*.test.ts'], exclude: [incidents] },
+  incidents: { ...ordinary, include: [incidents] },
   compat: { ...compat, include: ['test/compat/**/*.test.ts'], exclude: [clientExamples] },
   // The first run downloads and compiles the libraries.
   'client-examples': { ...ordinary, include: [clientExamples], testTimeout: 600_000 },
