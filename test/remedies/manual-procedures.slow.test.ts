@@ -14,7 +14,7 @@ import { createCluster } from '../support/init-cluster.js'
 import { entryPoint } from '../support/member-process.js'
 import { StartedProcess } from '../support/started-process.js'
 
-const patience = { timeout: 60_000 }
+const patience = { timeout: 60_000, interval: 250 }
 
 /** The code blocks from `heading` on, with `values` in place of the examples' words. */
 function blocksOf(

@@ -19,7 +19,7 @@ const [, section] = read(page).split(`## ${heading}\n`)
 const [preparation, update, trust] = [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, block]) =>
   block.trim(),
 )
-const patience = { timeout: 60_000 }
+const patience = { timeout: 60_000, interval: 250 }
 const enable = 'auth enable --password-stdin'
 
 async function startPlainCluster(statement: Variables) {

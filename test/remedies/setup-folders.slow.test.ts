@@ -88,7 +88,7 @@ test('a member is replaced from its new folder', async () => {
   const printed = await cluster.setUp(`cert member c=${cluster.host('c')}:${cluster.port}`)
   await cluster.start('c', ...remedyIn(printed, 'start-replacement').flag('--replace'))
   await expect
-    .poll(() => cluster.as('admin', 'status --check'), { timeout: 60_000 })
+    .poll(() => cluster.as('admin', 'status --check'), { timeout: 60_000, interval: 250 })
     .toContain('no problems')
   expect(
     await cluster.as('admin', `get k --endpoints https://${cluster.host('c')}:${cluster.port}`),

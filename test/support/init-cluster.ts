@@ -97,7 +97,7 @@ export async function createCluster(names: readonly string[], backup?: BackupSet
 const knownVariables = new Map<string, Record<string, string>>()
 
 /** Tests poll with commands, so this starts a shell only if the file or its folder has changed. */
-function variablesOf(path: string): Record<string, string> {
+export function variablesOf(path: string): Record<string, string> {
   const state = JSON.stringify([path, readFileSync(path, 'utf8'), readdirSync(dirname(path))])
   return knownVariables.getOrInsertComputed(state, () => sourced('sh', path))
 }

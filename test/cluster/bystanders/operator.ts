@@ -3,7 +3,7 @@ import { promisify } from 'node:util'
 import { expect, onTestFailed, onTestFinished } from 'vitest'
 import { read } from '../../docs/pages.js'
 import { hostFlags } from '../../support/hosts.js'
-import { type BackupSetup, createCluster, sourced } from '../../support/init-cluster.js'
+import { type BackupSetup, createCluster, variablesOf } from '../../support/init-cluster.js'
 import { entryPoint } from '../../support/member-process.js'
 import { runLine } from '../../support/run-command.js'
 import { StartedProcess } from '../../support/started-process.js'
@@ -45,7 +45,7 @@ export class Operator {
   }
 
   get access(): Access {
-    const env = sourced('sh', this.folders.path('shop/env'))
+    const env = variablesOf(this.folders.path('shop/env'))
     const urls = env.ETCDCTL_ENDPOINTS.split(',')
     return { urls, ca: env.ETCDCTL_CACERT, cert: env.ETCDCTL_CERT, key: env.ETCDCTL_KEY }
   }
@@ -62,7 +62,7 @@ export class Operator {
 
   /** Runs a command as the administrator. It must succeed. */
   async run(line: string): Promise<string> {
-    const { code, out, err } = await runLine(line, sourced('sh', this.folders.path('admin/env')))
+    const { code, out, err } = await runLine(line, variablesOf(this.folders.path('admin/env')))
     expect(code, `${line}\n${out}${err}`).toBe(0)
     return out
   }
@@ -118,10 +118,7 @@ export class Operator {
   async #untilExpectedProblems({ command, text }: ReturnType<typeof upgradeStep>) {
     let ids: string[] = []
     const check = async () => {
-      const { code, out, err } = await runLine(
-        command,
-        sourced('sh', this.folders.path('admin/env')),
-      )
+      const { code, out, err } = await runLine(command, variablesOf(this.folders.path('admin/env')))
       ids = [...(out + err).matchAll(/(?:warning|critical): .* \((.+)\)$/gm)].map(([, id]) => id)
       return { code, unexpected: ids.filter((id) => !text.includes(`\`${id}\``)) }
     }

@@ -1,5 +1,5 @@
 import { expect, onTestFailed } from 'vitest'
-import { type BackupSetup, sourced } from '../../support/init-cluster.js'
+import { type BackupSetup, variablesOf } from '../../support/init-cluster.js'
 import { entryPoint } from '../../support/member-process.js'
 import { runLine } from '../../support/run-command.js'
 import { StartedProcess } from '../../support/started-process.js'
@@ -120,7 +120,7 @@ export class Incident {
   async #asClient(name: string, line: string): Promise<string> {
     const { path, host, port } = this.operator.folders
     const { code, out, err } = await runLine(line, {
-      ...sourced('sh', path('shop/env')),
+      ...variablesOf(path('shop/env')),
       ETCDCTL_ENDPOINTS: `https://${host(name)}:${port}`,
     })
     expect(code, `${line} on ${name}\n${err}`).toBe(0)

@@ -2,7 +2,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { expect } from 'vitest'
 import { openTarget } from '../../../src/archive/target/index.js'
 import { archivedRecords } from '../../support/archived-records.js'
-import { sourced } from '../../support/init-cluster.js'
+import { variablesOf } from '../../support/init-cluster.js'
 import { type Operator, patience } from '../bystanders/operator.js'
 
 export const recordText = 'paid-order'
@@ -54,7 +54,7 @@ export class OwedRecords {
   /** Waits until the backup has every record, and `status` says so. */
   async archived(): Promise<void> {
     const { backupUrl, path } = this.#operator.folders
-    const keyFile = sourced('sh', path('admin/env')).METASTORE_BACKUP_KEY_FILE
+    const keyFile = variablesOf(path('admin/env')).METASTORE_BACKUP_KEY_FILE
     const target = await openTarget(backupUrl, { keyFile })
     const count = this.#partitions.length * this.#rounds.length * recordsPerRound
     await expect.poll(() => archivedRecords(target), patience).toBe(count)

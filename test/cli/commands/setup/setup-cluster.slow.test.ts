@@ -39,10 +39,13 @@ test('a member without a quorum serves nobody until authentication is on', async
   const isWaiting = () =>
     cluster.lines.some(({ message }) => message.startsWith('waiting for a quorum'))
   await waitFor('the wait', isWaiting)
-  expect(await cluster.as('admin', 'status')).toContain('member-waiting')
-  expect(await cluster.as('admin', `snapshot save ${cluster.path('empty.db')}`)).toContain(
-    'no leader',
-  )
+  // Both wait for a timeout, so they run together.
+  const [status, save] = await Promise.all([
+    cluster.as('admin', 'status'),
+    cluster.as('admin', `snapshot save ${cluster.path('empty.db')}`),
+  ])
+  expect(status).toContain('member-waiting')
+  expect(save).toContain('no leader')
   cluster.start('b')
   expect((await starting).store.auth.status().enabled).toBe(true)
 }, 60_000)
@@ -222,7 +225,7 @@ test.each(['kept', 'lost'])(
         }
         tls = readFiles()
         await expect
-          .poll(() => cluster.as('admin', 'status --check'), { timeout: 30_000 })
+          .poll(() => cluster.as('admin', 'status --check'), { timeout: 30_000, interval: 250 })
           .toContain('no problems')
         await moreRequests()
       }
