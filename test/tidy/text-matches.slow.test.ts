@@ -15,7 +15,7 @@ const allowed = {
     'src/extras/recovery/recover/look-peers.ts': 1,
   },
   'parsers and validators': { 'src/client/issue-text.ts': 3, 'src/transfer/toml-tree.ts': 1 },
-  'metastore 0.11.0': { 'src/base/errors/old-texts.ts': 2 },
+  'metastore 0.11.0': { 'src/base/errors/old-texts.ts': 3 },
 }
 
 test('no code matches the text of our own errors', () => {

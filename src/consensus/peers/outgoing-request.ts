@@ -2,6 +2,7 @@ import { type CancelSignal, readCanceledError } from '../../base/async/cancel-si
 import { type ErrorCode, errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { decodeFields } from '../../base/errors/error-fields.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import { fieldsInOldText } from '../../base/errors/old-texts.js'
 import { type CallStatus, statusCodes } from '../../net/rpc/call-context.js'
 import type { ClientCall, ClientCallListener } from '../../net/rpc/client-connection.js'
 import { type PeerError, PeerRequest, PeerResponse } from '../../wire/index.js'
@@ -85,6 +86,8 @@ export class OutgoingRequest implements ClientCallListener {
 export function errorOf({ code, text, fields }: PeerError): MetastoreError {
   // After an unexpected error the outcome is unknown, as with a timeout.
   return Object.hasOwn(errorCatalogue, code)
-    ? new MetastoreError(code as ErrorCode, text, { fields: decodeFields(fields) })
+    ? new MetastoreError(code as ErrorCode, text, {
+        fields: decodeFields(fields) ?? fieldsInOldText(text),
+      })
     : new MetastoreError('request-timed-out', text)
 }

@@ -181,12 +181,11 @@ export class AppendOrder {
   }
 }
 
-/** The first sequence number that the partition lacks, if `error` may reject the append for a gap. */
+/** The first sequence number that the partition lacks, if `error` rejects the append for a gap. */
 function missingSequence(error: unknown, { sequence }: Origin): number | undefined {
   if (!hasCode(error, 'sequence-out-of-order')) return undefined
-  // A 0.11.0 leader does not say. Assuming a gap only delays the error: the partition checks each resend.
-  const expected = error.fields?.expectedSequence ?? sequence - 1
-  return expected >= 0 && expected < sequence ? expected : undefined
+  const expected = error.fields?.expectedSequence
+  return expected !== undefined && expected < sequence ? expected : undefined
 }
 
 /** Whether the appends from `expected` on may still be on their way. */

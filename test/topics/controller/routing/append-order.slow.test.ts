@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
 import { FairBudget } from '../../../../src/base/budgets/fair-budget.js'
 import { MetastoreError } from '../../../../src/base/errors/errors.js'
+import { errorOf } from '../../../../src/consensus/peers/outgoing-request.js'
 import {
   AppendOrder,
   type OrderOptions,
@@ -55,7 +56,7 @@ function setUp({ sendsFields = true } = {}) {
       const outcome = failure ?? producers.add({ ...origin, dateMs: 0 } as BatchHeader, sequence)
       await new Promise<void>((resolve) => clock.schedule(10, resolve))
       if (typeof outcome !== 'number')
-        throw sendsFields ? outcome : new MetastoreError(outcome.code)
+        throw sendsFields ? outcome : errorOf({ code: outcome.code, text: outcome.message })
       return AppendResponse.create({ baseOffset: outcome })
     }
     const outcome = await order.append({ ...origin, topic: 't', partition: 0 }, send, options).then(
@@ -64,7 +65,7 @@ function setUp({ sendsFields = true } = {}) {
     )
     return `${outcome} at ${clock.nowMs()}`
   }
-  return { clock, append }
+  return { producers, clock, append }
 }
 
 test('appends wait while a slow link makes progress, and then share one commit', async () => {
@@ -90,21 +91,25 @@ test.each([
   expect(outcome).toBe(`sequence-out-of-order at ${atMs}`)
 })
 
-test('an append waits for its predecessor although a 0.11.0 leader sends no fields', async () => {
-  const { clock, append } = setUp({ sendsFields: false })
-  const early = append(1)
-  clock.schedule(100, () => void append(0))
-  expect(await clock.complete(early)).toBe('stored at 110')
+test('an append waits for slow predecessors although a 0.11.0 leader sends no fields', async () => {
+  const { clock, append, producers } = setUp({ sendsFields: false })
+  const early = append(3)
+  // They arrive through another member, and together take longer than the wait without progress.
+  for (const sequence of [0, 1, 2]) {
+    const header = { producerId: 7n, sequence, records: [], dateMs: 0 }
+    clock.schedule(150 * (sequence + 1), () => producers.add(header, sequence))
+  }
+  expect(await clock.complete(early)).toMatch(/^stored at/)
 })
 
-test.each([
-  [true, 10],
-  [false, 270],
-])('an append that is too old fails (fields: %s) after %i ms', async (sendsFields, afterMs) => {
-  const { clock, append } = setUp({ sendsFields })
-  for (let sequence = 0; sequence < 20; sequence++) await clock.complete(append(sequence))
-  expect(await clock.complete(append(1))).toBe(`sequence-out-of-order at ${200 + afterMs}`)
-})
+test.each([true, false])(
+  'an append that is too old fails at once (fields: %s)',
+  async (sendsFields) => {
+    const { clock, append } = setUp({ sendsFields })
+    for (let sequence = 0; sequence < 20; sequence++) await clock.complete(append(sequence))
+    expect(await clock.complete(append(1))).toBe('sequence-out-of-order at 210')
+  },
+)
 
 test('a canceled append stops waiting, and leaves its retry waiting', async () => {
   const { clock, append } = setUp()
