@@ -17,13 +17,7 @@ import { type Address, endpointOf, tcpKeepaliveMs } from '../../base/network/add
 import { isClosedListener } from '../../base/network/closed-listener.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import { setImmediate } from '../../base/time/timers.js'
-import {
-  closedReason,
-  connectTls,
-  describeTlsFailure,
-  type TlsFailure,
-  tlsFailureOf,
-} from '../tls/index.js'
+import { closedReason, connectTls, describeTlsFailure, tlsFailureOf } from '../tls/index.js'
 import { type CallStatus, statusCodes } from './call-context.js'
 import { MessageError, MessageReader, messagePrefixBytes } from './requests/message-reader.js'
 
@@ -69,7 +63,7 @@ export interface ClientConnectionOptions extends Address {
    * Called once if the connection fails or is lost, but never after
    * {@link ClientConnection.destroy}.
    */
-  readonly onLost: (reason: string, tlsFailure?: TlsFailure) => void
+  readonly onLost: (reason: string) => void
   /**
    * Receives exceptions from callbacks and call listeners, after which the connection is lost. If
    * unset, they are not caught.
@@ -102,7 +96,6 @@ export class ClientConnection {
   #hasFinishedCallSincePong = false
   #missedPings = 0
   #lastError: string
-  #tlsFailure: TlsFailure | undefined
   #socketError: Error | undefined
   #isEstablished = false
   #destroyed = false
@@ -134,7 +127,6 @@ export class ClientConnection {
     this.#contain(this.#session)
     this.#session.on('error', (error) => {
       this.#lastError = reasonOf(error)
-      this.#tlsFailure = tlsFailureOf(error.cause ?? error)
     })
     this.#session.once('remoteSettings', () => {
       this.#isEstablished = true
@@ -156,6 +148,11 @@ export class ClientConnection {
   get wasRefused(): boolean {
     if (this.#isEstablished) return false
     return this.#socketError === undefined ? !this.#socket.connecting : isRefusal(this.#socketError)
+  }
+
+  /** Whether TLS has failed. That is known before the first call ends, and so before `onLost`. */
+  get hasTlsFailed(): boolean {
+    return tlsFailureOf(this.#socketError) !== undefined
   }
 
   /** Starts a call. Returns undefined if the connection cannot open a stream. */
@@ -254,7 +251,7 @@ export class ClientConnection {
   #lose(reason: string): void {
     if (this.#destroyed) return
     this.destroy()
-    this.#options.onLost(reason, this.#tlsFailure)
+    this.#options.onLost(reason)
   }
 
   #schedulePing(): Timer {
