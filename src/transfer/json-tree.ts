@@ -1,6 +1,7 @@
 import { printParseErrorCode, visit } from 'jsonc-parser'
 import { jsonProblem, positionAt } from '../base/encoding/syntax-problems.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'
+import { looksLikeHash } from './keys/index.js'
 import { addField, checkDepth, type List, type Mapping, type Tree } from './tree.js'
 
 /** Parses JSON, allowing comments and trailing commas. Returns undefined if there is no value. */
@@ -38,8 +39,11 @@ export function parseJsonTree(text: string): Tree | undefined {
         const line = row + 1
         const column = at + 1
         if (typeof value === 'string') return add({ kind: 'string', text: value, line, column })
-        const kind = value === null ? 'null' : 'literal'
-        add({ kind, text: text.slice(offset, offset + length), line, column })
+        const written = text.slice(offset, offset + length)
+        if (looksLikeHash(written)) {
+          return add({ kind: 'string', text: written, isAmbiguous: true, line, column })
+        }
+        add({ kind: value === null ? 'null' : 'literal', text: written, line, column })
       },
       onError(code, offset, length) {
         const problem = `invalid JSON: ${jsonProblem(printParseErrorCode(code))}`

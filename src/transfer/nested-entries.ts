@@ -28,7 +28,10 @@ export function isFolder({ fields }: Mapping, typed: boolean): boolean {
 
 /** Converts a whole document to JavaScript values. */
 export function plainValue(root: Tree): unknown {
-  return JSON.parse(new Flattener(true).json(root, 1, root.line))
+  const flattener = new Flattener(true)
+  const json = flattener.json(root, 1, root.line)
+  flattener.rejectAmbiguous()
+  return JSON.parse(json)
 }
 
 /** Checks the limits again, because aliases are expanded here. */
@@ -71,13 +74,14 @@ class Flattener {
 
   /** Names the lines together, so that one edit fixes the file. */
   rejectAmbiguous(): void {
-    if (this.#ambiguousKey === undefined) return
+    if (this.#ambiguousLines.size === 0) return
+    const subject = this.#ambiguousKey === undefined ? 'the file' : quoteKey(this.#ambiguousKey)
     const [line, ...others] = this.#ambiguousLines
     const listed = others.slice(0, maxListedLines).join(', ')
     const more = others.length > maxListedLines ? ', …' : ''
     const also = listed && ` (also at ${others.length > 1 ? 'lines' : 'line'} ${listed}${more})`
     throw new ImportError(
-      `${quoteKey(this.#ambiguousKey)} has an unquoted value such as no, on, 0644 or +4930123, which may or may not be text; ` +
+      `${subject} has an unquoted value such as no, on, 0644, 0x1F, +49 or .5, which may or may not be text; ` +
         `write true, false or a plain decimal number, or put the text in quotes${also}`,
       line,
     )

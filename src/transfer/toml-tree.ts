@@ -3,16 +3,17 @@
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
 import { type Position, positionAt } from '../base/encoding/syntax-problems.js'
 import { ImportError } from './file-entry.js'
+import { looksLikeHash } from './keys/index.js'
 import { addField, checkDepth, type Mapping, type Tree } from './tree.js'
 
-/** Parses TOML 1.0 or 1.1. Integers become decimal; floats and dates keep their digits. */
+/** Parses TOML 1.0 or 1.1. Numbers and dates keep their digits. */
 export function parseTomlTree(text: string): Mapping {
   const root = emptyMapping({ line: 1, column: 1 })
   for (const node of parse(text).body[0].body) {
-    if (node.type === 'TOMLKeyValue') assign(root, node, 1)
+    if (node.type === 'TOMLKeyValue') assign(root, node, 1, text)
     else {
       const table = tableAt(root, node.resolvedKey, startOf(node))
-      for (const pair of node.body) assign(table, pair, node.resolvedKey.length + 1)
+      for (const pair of node.body) assign(table, pair, node.resolvedKey.length + 1, text)
     }
   }
   return root
@@ -63,22 +64,31 @@ function tableAt(start: Mapping, path: readonly (string | number)[], at: Positio
   throw new ImportError('invalid TOML: a value is redefined as a table', at)
 }
 
-function assign(table: Mapping, { key, value }: AST.TOMLKeyValue, depth: number): void {
+function assign(
+  table: Mapping,
+  { key, value }: AST.TOMLKeyValue,
+  depth: number,
+  source: string,
+): void {
   const at = startOf(key)
   const path = key.keys.map((part) => (part.type === 'TOMLBare' ? part.name : part.value))
-  const field = { value: convert(value, depth + path.length), ...at }
+  const field = { value: convert(value, depth + path.length, source), ...at }
   addField(tableAt(table, path.slice(0, -1), at), path.at(-1) ?? '', field)
 }
 
-function convert(node: AST.TOMLContentNode, depth: number): Tree {
+function convert(node: AST.TOMLContentNode, depth: number, source: string): Tree {
   const at = startOf(node)
   if (node.type !== 'TOMLValue') {
     checkDepth(depth, at)
     if (node.type === 'TOMLArray') {
-      return { kind: 'list', items: node.elements.map((item) => convert(item, depth + 1)), ...at }
+      return {
+        kind: 'list',
+        items: node.elements.map((item) => convert(item, depth + 1, source)),
+        ...at,
+      }
     }
     const table = emptyMapping(at)
-    for (const pair of node.body) assign(table, pair, depth)
+    for (const pair of node.body) assign(table, pair, depth, source)
     return table
   }
   switch (node.kind) {
@@ -87,10 +97,15 @@ function convert(node: AST.TOMLContentNode, depth: number): Tree {
     case 'boolean':
       return { kind: 'literal', text: String(node.value), ...at }
     case 'integer':
-      return { kind: 'literal', text: String(node.bigint), ...at }
     case 'float': {
-      const text = node.number.replace(/^\+|_/g, '')
-      return { kind: /inf|nan/.test(text) ? 'string' : 'literal', text, ...at }
+      const text = source.slice(...node.range)
+      if (/inf|nan/.test(text)) return { kind: 'string', text, ...at }
+      const digits = text.replace(/^\+|_/g, '')
+      // In JSON, `0x1F` would have other digits, and `+49` would be no dialing code.
+      const isAmbiguous = /^(?:0[xob]|\+[\d_]+$)/.test(text) || looksLikeHash(digits)
+      return isAmbiguous
+        ? { kind: 'string', text, isAmbiguous, ...at }
+        : { kind: 'literal', text: digits, ...at }
     }
     default:
       return { kind: 'string', text: node.datetime, ...at }

@@ -10,9 +10,9 @@ export interface Scalar extends Position {
   /** A `literal` is a number or boolean in JSON's syntax. The text of `binary` is base64. */
   readonly kind: 'string' | 'literal' | 'null' | 'binary'
   readonly text: string
-  /** Set for a YAML number or boolean whose spelling JSON lacks: `0x1F` is `31`. */
-  readonly json?: string | undefined
-  /** Set for a string that YAML 1.1 reads as a boolean or number, such as `no`. */
+  /** Set for a YAML boolean with capitals: `True` is `true`. */
+  readonly json?: string
+  /** Set for a string that may be meant as a boolean or number, but would lose its spelling as one: `no`, `0x1F`. */
   readonly isAmbiguous?: boolean
 }
 

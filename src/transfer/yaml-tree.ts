@@ -18,6 +18,7 @@ import {
   yamlProblem,
 } from '../base/encoding/syntax-problems.js'
 import { Allowance, ImportError, importLimits } from './file-entry.js'
+import { looksLikeHash } from './keys/index.js'
 import { addField, checkDepth, type Mapping, type Scalar, type Tree } from './tree.js'
 
 const knownTag = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|binary|map|seq|merge)$/
@@ -26,8 +27,10 @@ const jsonLiteral = /^(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)
 const yaml11Boolean = /^(?:yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/
 /** Octal, binary or with underscores. Leaves out base 60: `12:30` and `22:22` are meant as text. */
 const yaml11Number = /^[-+]?(?:0[0-7_]+|0b[01_]+|[1-9]\d*_[\d_]*(?:\.[\d_]*)?)$/
-/** As a number, it would lose its sign. */
-const phoneNumber = /^\+\d{3,}$/
+/** Includes spellings that JSON lacks, such as `0x1F`, `+49` and `.5`. Leaves out leading zeros. */
+const yaml12Number =
+  /^(?:0x[\da-fA-F]+|0o[0-7]+|[-+]?(?:(?:0|[1-9]\d*)(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)$/
+const capitalizedBoolean = /^(?:True|TRUE|False|FALSE)$/
 const nullSpelling = /^(?:|~|null|Null|NULL)$/
 
 /** With `mark`, locates the tag or anchor of the node at `offset`. */
@@ -188,28 +191,13 @@ function scalarOf(
   { line, column }: Position,
 ): Scalar {
   if (tag?.endsWith(':binary')) return { kind: 'binary', text, line, column }
-  if (type !== 'PLAIN' || tag?.endsWith(':str')) {
-    const json = /:(?:int|float|bool)$/.test(tag ?? '') ? jsonSpelling(text) : undefined
-    return { kind: 'string', text, json, line, column }
-  }
+  const isText = type === 'PLAIN' ? tag?.endsWith(':str') : !/:(?:int|float|bool)$/.test(tag ?? '')
+  if (isText || looksLikeHash(text)) return { kind: 'string', text, line, column }
   if (nullSpelling.test(text)) return { kind: 'null', text, line, column }
   if (jsonLiteral.test(text)) return { kind: 'literal', text, line, column }
-  if (yaml11Boolean.test(text) || yaml11Number.test(text) || phoneNumber.test(text)) {
-    return { kind: 'string', text, isAmbiguous: true, line, column }
+  if (capitalizedBoolean.test(text)) {
+    return { kind: 'string', text, json: text.toLowerCase(), line, column }
   }
-  return { kind: 'string', text, json: jsonSpelling(text), line, column }
-}
-
-/**
- * Respells a YAML 1.2 number or boolean as JSON, keeping every digit. Leaves out leading zeros:
- * `0644` is octal in YAML 1.1, decimal in 1.2, and often meant as text.
- */
-function jsonSpelling(text: string): string | undefined {
-  if (/^(?:true|True|TRUE|false|False|FALSE)$/.test(text)) return text.toLowerCase()
-  // Converting to decimal is superlinear, and longer numbers overflow a double anyway.
-  if (/^0(?:x[\da-fA-F]{1,256}|o[0-7]{1,341})$/.test(text)) return String(BigInt(text))
-  const parts = /^(?:\+|(-))?(?=\.?\d)(0|[1-9]\d*)?(\.\d*)?([eE][+-]?\d+)?$/.exec(text)
-  if (parts === null) return undefined
-  const [, sign = '', whole = '0', fraction = '', exponent = ''] = parts
-  return sign + whole + (fraction === '.' ? '.0' : fraction) + exponent
+  const isAmbiguous = yaml11Boolean.test(text) || yaml11Number.test(text) || yaml12Number.test(text)
+  return { kind: 'string', text, isAmbiguous, line, column }
 }

@@ -225,6 +225,8 @@ test.each([
   ['env', 'a=80', '80'],
   ['env', 'a=[1, 2]', '[1, 2]'],
   ['env', 'a=1.10', '"1.10"'],
+  ['env', 'a=4521e87', '"4521e87"'],
+  ['env', 'a=0123e45', '0123e45'],
   ['env', 'a=null', '"null"'],
   ['properties', 'a="x"', '"\\"x\\""'],
 ])('stores the %s value %j as %s', async (format, text, a) => {
@@ -232,16 +234,26 @@ test.each([
 })
 
 describe('a scalar that YAML versions read differently', () => {
-  test.each(['no', 'On', '0644', '1_000', '0b11', '+4930123', '[a, NO]'])(
-    '%s is rejected',
-    async (value) => {
-      for (const typed of [undefined, true]) {
-        await expect(read(`a:\n  b: ${value}`, { typed })).rejects.toThrow(
-          /^line 2: "a\/b" has an unquoted .* put the text in quotes$/,
-        )
-      }
-    },
-  )
+  test.each([
+    'no',
+    'On',
+    '0644',
+    '1_000',
+    '0b11',
+    '+49',
+    '0x1F',
+    '0o17',
+    '.5',
+    '1.',
+    '[a, NO]',
+    '!!int "0x1F"',
+  ])('%s is rejected', async (value) => {
+    for (const typed of [undefined, true]) {
+      await expect(read(`a:\n  b: ${value}`, { typed })).rejects.toThrow(
+        /^line 2: "a\/b" has an unquoted .* put the text in quotes$/,
+      )
+    }
+  })
 
   test('is located on every line, and not quoted', async () => {
     const reading = read('pin: 0471\nok: 1\nlist:\n  - off\nb: yes')
@@ -260,8 +272,8 @@ describe('typed', () => {
     ['"12345"', '"12345"'],
     ['9007199254740993', '9007199254740993'],
     ['1.0', '1.0'],
-    ['0xFFFFFFFFFFFFFFFF', '18446744073709551615'],
-    ['[0o17, +1, -.5, 1., True, "0x1F", !!int "5", !!str 5]', '[15,1,-0.5,1.0,true,"0x1F",5,"5"]'],
+    ['[4521e87, 1e6, 1000e6]', '["4521e87",1e6,1000e6]'],
+    ['[True, "0x1F", !!int "5", !!str 5]', '[true,"0x1F",5,"5"]'],
     ['[089, .inf, .nan, 2024-01-02, ., +]', '["089",".inf",".nan","2024-01-02",".","+"]'],
     ['', 'null'],
     ['{}', '{}'],
@@ -272,7 +284,7 @@ describe('typed', () => {
 
   test.each([
     ['a.json', '{"a": "1", "b": 1}', { a: '"1"', b: '1' }],
-    ['a.toml', 'a = 0x1F\nb = 07:32:00', { a: '31', b: '"07:32:00"' }],
+    ['a.toml', 'a = 1_000\nb = 07:32:00', { a: '1000', b: '"07:32:00"' }],
     ['.env', 'A=1\nB=', { A: '"1"', B: '""' }],
     ['a.properties', 'a=\\u00e9\\n', { a: fromText('"é\\n"') }],
     ['-', exported('json', '', [['a', '"1"']]), { a: '"1"' }],

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
 import { schemaProblems } from '../../src/schema/schema-check.js'
 import { mergeSettings, settingsOf } from '../../src/settings/config/config-tree.js'
+import { readDocument } from '../../src/transfer/import-formats.js'
 import {
   type ConfigFormat,
   planImport,
@@ -49,8 +50,8 @@ function parsedOf(json: string): unknown {
 }
 
 /** Imports a file of the pairs, and gives the result to each reader. */
-async function imported(format: ConfigFormat, pairs: string[][]) {
-  const bytes = Buffer.from((await exported(format, pairs, true)).text)
+async function imported(format: ConfigFormat, pairs: string[][], written?: string) {
+  const bytes = Buffer.from(written ?? (await exported(format, pairs, true)).text)
   const read = (typed?: boolean) =>
     readImportFile(bytes, { format: format.replace('nested-', '') as never, prefix: 'p/', typed })
   const file = await read()
@@ -83,18 +84,21 @@ async function imported(format: ConfigFormat, pairs: string[][]) {
 }
 
 test.each(nestedFormats)('%s keeps its values, types and spellings', async (format) => {
-  const property = fc.property(settings(fc.oneof(quoted, typedValue(format))), async (pairs) => {
-    const { expectExports, ...readers } = await imported(format, pairs)
-    const object = mapped(pairs, parsedOf)
-    const variables = mapped(pairs, variableOf)
-    expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
-    await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
-  })
+  const property = fc.asyncProperty(
+    settings(fc.oneof(quoted, typedValue(format))),
+    async (pairs) => {
+      const { expectExports, ...readers } = await imported(format, pairs)
+      const object = mapped(pairs, parsedOf)
+      const variables = mapped(pairs, variableOf)
+      expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
+      await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
+    },
+  )
   await fc.assert(property, { numRuns: cases(50) })
 })
 
 test.each(flatFormats)('%s keeps its text', async (format) => {
-  const property = fc.property(settings(quoted), async (pairs) => {
+  const property = fc.asyncProperty(settings(quoted), async (pairs) => {
     const { variables, config, validated, driftOverTyped, expectExports } = await imported(
       format,
       pairs,
@@ -107,4 +111,60 @@ test.each(flatFormats)('%s keeps its text', async (format) => {
     await expectExports(flatFormats)
   })
   await fc.assert(property, { numRuns: cases(50) })
+})
+
+const ordinaryNumbers = ['0', '-7', '80', '1.10', '1e6', '25e3', '1.5E-7']
+const lookalikes = ['0x01000000', '0o640', '0b11', '0644', '4521e87', '0e12345', '+49', '.5', '1.']
+const spelling = fc.oneof(
+  fc.stringMatching(/^[+-]?(0[xob])?[0-9]{1,20}$/),
+  fc.stringMatching(/^[0-9]{3,8}[ea][0-9]{3}$/),
+  fc.stringMatching(/^[0-9]{4,8}e[0-9]{2}$/),
+)
+
+/** Each has the unquoted value once alone, and once in an array. */
+const files: Record<ConfigFormat, (value: string) => string> = {
+  'nested-json': (value) => `{"V": ${value}, "L": [${value}]}`,
+  'nested-yaml': (value) => `V: ${value}\nL: [${value}]`,
+  toml: (value) => `V = ${value}\nL = [${value}]`,
+  env: (value) => `V=${value}\nL=[${value}]`,
+  properties: (value) => `V=${value}\nL=[${value}]`,
+}
+
+test.each([...nestedFormats, ...flatFormats])(
+  '%s keeps a spelling or rejects it',
+  async (format) => {
+    const property = fc.asyncProperty(spelling, async (value) => {
+      const readers = await imported(format, [], files[format](value)).catch((error) => {
+        expect(nestedFormats).toContain(format)
+        expect(error.message).toMatch(/^line 1\b/)
+      })
+      if (readers === undefined) return
+      const { variables, config } = readers
+      const given = [variables.V, variables.L, config.V, config.L]
+      const texts = given.map((each) => (Object.is(each, -0) ? '-0' : `${each}`))
+      // An array's -0 prints as 0.
+      if (value === '-0') texts.pop()
+      expect(new Set(texts.map((each) => each.replace(/["[\]]/g, '')))).toEqual(new Set([value]))
+    })
+    const examples = lookalikes.map((value): [string] => [value])
+    await fc.assert(property, { numRuns: examples.length + cases(50), examples })
+  },
+)
+
+test.each(nestedFormats)('%s imports ordinary numbers as numbers', async (format) => {
+  for (const value of ordinaryNumbers) {
+    const { variables, config } = await imported(format, [], files[format](value))
+    expect([variables.V, config]).toEqual([value, { V: Number(value), L: [Number(value)] }])
+  }
+})
+
+test.each(nestedFormats)('%s exports a stored hash as a string', async (format) => {
+  const pairs = Object.entries({ V: '4521e87', L: '[4521e87]' })
+  expect((await imported(format, pairs)).config).toEqual({ V: '4521e87', L: ['4521e87'] })
+})
+
+test('a schema file is not respelled either', async () => {
+  const read = (text: string) => readDocument(Buffer.from(text), 'schema.yaml')
+  await expect(read('type: string\nenum: [+49]')).rejects.toThrow(/^line 2: .*in quotes$/)
+  expect(await read('enum: ["+49", 4521e87, 1e6]')).toEqual({ enum: ['+49', '4521e87', 1e6] })
 })

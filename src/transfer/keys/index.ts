@@ -32,6 +32,7 @@ export {
   decodeValue,
   encodeString,
   encodeUntyped,
+  looksLikeHash,
   parseSetting,
   valueTypes,
 } from './setting-value.js'

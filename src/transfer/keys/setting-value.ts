@@ -47,12 +47,21 @@ export function encodeString(text: string): string {
 export function encodeUntyped(text: string): string {
   const { type } = decodeValue(text)
   const isRespelled = (type === 'number' || type === 'boolean') && `${parseSetting(text)}` !== text
-  return isRespelled || type === 'quoted' || type === 'null' ? JSON.stringify(text) : text
+  const needsQuotes = isRespelled || type === 'quoted' || type === 'null' || looksLikeHash(text)
+  return needsQuotes && type !== 'text' ? JSON.stringify(text) : text
 }
 
 /**
- * Returns the JavaScript value of a setting. An integer that a double would round, or a number that
- * overflows it, becomes a string of the same spelling.
+ * Whether digits around an `e`, such as `4521e87`, are more likely hexadecimal than a number with an
+ * exponent. A short commit hash has seven characters and a color six, but `1000e6` is a number.
+ */
+export function looksLikeHash(text: string): boolean {
+  return /^\d+e\d+$/i.test(text) && text.length >= (Number.isSafeInteger(Number(text)) ? 7 : 6)
+}
+
+/**
+ * Returns the JavaScript value of a setting. An integer that a double would round, a number outside
+ * its range, and one that {@link looksLikeHash} become a string of the same spelling.
  */
 export function parseSetting(stored: string): unknown {
   const { type, value } = decodeValue(stored)
@@ -62,7 +71,12 @@ export function parseSetting(stored: string): unknown {
 }
 
 function quoteInexact(token: string): string {
-  if (token.startsWith('"')) return token
-  const fits = /^-?\d+$/.test(token) ? Number.isSafeInteger : Number.isFinite
-  return fits(Number(token)) ? token : `"${token}"`
+  return token.startsWith('"') || fitsDouble(token) ? token : `"${token}"`
+}
+
+function fitsDouble(token: string): boolean {
+  const number = Number(token)
+  if (/^-?\d+$/.test(token)) return Number.isSafeInteger(number)
+  const underflows = number === 0 && /^[-0.]*[1-9]/.test(token)
+  return Number.isFinite(number) && !underflows && !looksLikeHash(token)
 }
