@@ -9,6 +9,8 @@ import formats from 'ajv-formats'
 import { excerpt, quote } from '../base/encoding/quoting.js'
 import { messageOf } from '../base/errors/errors.js'
 import { isError } from '../base/runtime/realm.js'
+import type { SchemaDocument } from '../domain/rules/schema-documents.js'
+import { withDocuments } from './compiled-documents.js'
 import { ErrorList, useErrorList } from './error-list.js'
 import { multipleOf } from './multiple-of.js'
 import { patternCompiler } from './patterns.js'
@@ -51,6 +53,8 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     // Editors and generators add keywords of their own, which the specification allows.
     strict: false,
     allErrors: true,
+    // Errors point to their schemas, from which messages take their conditions.
+    verbose: true,
     ownProperties: true,
     code: {
       // Optimizing the generated code takes longer than it saves.
@@ -75,7 +79,7 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     // Finds a cycle at the top level before any keys are read.
     validate({})
     for (const warning of warnings) source.warn(`schema ${excerpt(name)}: ${warning}`)
-    return new Proxy(validate, {
+    const guarded = new Proxy(validate, {
       apply(_target, _this, [data]) {
         try {
           return validate(data)
@@ -84,6 +88,7 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
         }
       },
     })
+    return withDocuments(guarded, files.documents)
   } catch (error) {
     throw schemaFailure(name, error)
   }
@@ -124,6 +129,8 @@ function validatorFor(declared: unknown, schema: AnySchemaObject, options: Optio
 
 /** Maps the URIs of schemas to files. */
 class SchemaFiles {
+  /** As Ajv gets them, root first. */
+  readonly documents: SchemaDocument[] = []
   readonly #source: SchemaSource
   /** Each file's URI, which its `$id` may have moved to a web server, by decoded path. */
   readonly #known = new Map<string, { readonly location: URL; readonly id: URL }>()
@@ -171,10 +178,15 @@ class SchemaFiles {
   #identified(schema: AnySchemaObject, location: URL, uri: string): AnySchemaObject {
     const path = decodeURIComponent(location.pathname)
     // A file may be reached under a second URI, and Ajv rejects a repeated $id.
-    if (this.#known.has(path)) return { ...schema, [this.#idKeyword]: uri }
+    if (this.#known.has(path)) return this.#added(uri, { ...schema, [this.#idKeyword]: uri })
     const id = new URL(schema[this.#idKeyword] ?? '', uri)
     this.#known.set(path, { location, id })
-    return { ...schema, [this.#idKeyword]: id.href }
+    return this.#added(uri, { ...schema, [this.#idKeyword]: id.href })
+  }
+
+  #added(uri: string, schema: AnySchemaObject): AnySchemaObject {
+    this.documents.push({ uri, schema })
+    return schema
   }
 
   /** Assumes that files lie next to each other as their URIs do. */

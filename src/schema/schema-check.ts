@@ -1,12 +1,15 @@
 // Validates the tree under a prefix, as `client.config` would read it. Messages name keys and rules
-// but no values, which may be secrets.
+// but no stored values, which may be secrets.
 
 import type { ErrorObject, ValidateFunction } from 'ajv'
-import { excerpt, quote } from '../base/encoding/quoting.js'
+import { abridge, quote } from '../base/encoding/quoting.js'
 import type { SchemaVerdict, Violation } from '../domain/rules/schema-checker.js'
 import { type ByteString, fromText } from '../transfer/index.js'
+import { documentsOf } from './compiled-documents.js'
 import { ErrorList } from './error-list.js'
+import { findingsOf } from './findings.js'
 import { type CheckedEntry, readTree, type SettingsTree, textOf } from './settings-tree.js'
+import { type Names, type Wording, wordingOf } from './wording.js'
 
 const maxListed = 20
 
@@ -35,57 +38,94 @@ export function findViolations(validate: ValidateFunction, tree: SettingsTree): 
   const { prefix, leaves, object } = tree
   if (validate(object)) return { violations: [], count: 0 }
   const errors = ErrorList.from(validate.errors ?? [])
-  const listed = errors.violations
+  const documents = documentsOf(validate)
+  const findings = findingsOf(errors.withContext, documents, object)
+  const keys = new KeyNames(textOf(prefix), leaves)
+  const context = { documents, data: object, nameOf: (names: Names) => keys.nameOf(names) }
+  const listed = findings
     .slice(0, maxListed)
-    .map((error) => describe(error, textOf(prefix), leaves))
+    .map((finding) => describe(finding.error, wordingOf(finding, context), keys))
   const violations = [...new Map(listed.map((each) => [each.message, each])).values()]
-  return { violations, count: violations.length + errors.violationCount - listed.length }
+  const unlisted = findings.length - listed.length + errors.droppedAfter(findings.at(-1)?.error)
+  return { violations, count: violations.length + unlisted }
 }
 
-function describe(
-  error: ErrorObject,
-  prefix: string,
-  leaves: ReadonlyMap<string, CheckedEntry>,
-): Violation {
-  const { missingProperty, additionalProperty, unevaluatedProperty, allowedValues } = error.params
-  const unwanted = additionalProperty ?? unevaluatedProperty
-  const child = missingProperty ?? unwanted ?? error.propertyName
-  const names = error.instancePath
-    .split('/')
-    .slice(1)
-    .map((name) => name.replaceAll('~1', '/').replaceAll('~0', '~'))
-    .concat(child ?? [])
-  let rule = error.message ?? 'is invalid'
-  if (error.keyword === 'required') rule = 'is required'
-  else if (missingProperty !== undefined) rule = `is required by ${quote(error.params.property)}`
-  else if (unwanted !== undefined || error.keyword === 'false schema') rule = 'is not allowed'
-  else if (error.keyword === 'enum')
-    rule = `must be one of ${excerpt(JSON.stringify(allowedValues))}`
-  else if (error.propertyName !== undefined) rule = `has a name that ${rule}`
-  const about = (subject: string) => ({
-    message: `${subject} ${rule}`,
-    ...(error.keyword === 'enum' && { redacted: `${subject} must be one of the allowed values` }),
-  })
-  for (let length = 1; length <= names.length; length++) {
-    const key = names.slice(0, length).join('/')
-    const leaf = leaves.get(key)
-    if (leaf === undefined) continue
-    const inner = length < names.length ? ` at ${quote(`/${names.slice(length).join('/')}`)}` : ''
-    if (
-      error.keyword === 'type' &&
-      /^-?\d+$/.test(leaf.value) &&
-      !Number.isSafeInteger(+leaf.value)
-    ) {
-      rule += ' (an integer beyond 2^53 is read as a string)'
-    }
-    return { key: leaf.key, foundAt: leaf.key, ...about(quote(prefix + key) + inner) }
+function describe(error: ErrorObject, wording: Wording, keys: KeyNames): Violation {
+  const { names, rule, redacted, others = [] } = wording
+  const leaf = keys.leafOf(names)
+  let note = togetherNote([names, ...others].map((each) => keys.keyOf(each)))
+  if (
+    error.keyword === 'type' &&
+    leaf !== undefined &&
+    /^-?\d+$/.test(leaf.value) &&
+    !Number.isSafeInteger(+leaf.value)
+  ) {
+    note = ` (an integer beyond 2^53 is read as a string)${note}`
   }
-  const path = names.join('/')
-  const below = [...leaves].filter(([key]) => key.startsWith(`${path}/`)).map(([, leaf]) => leaf)
-  const first = below.find(({ line }) => line !== undefined) ?? below[0]
-  // Any other message names a folder, or also the key that requires this one.
-  const key = error.keyword === 'required' ? fromText(prefix + path) : undefined
-  return { key, foundAt: first?.key, ...about(quote(prefix + path)) }
+  const subject = keys.nameOf(names)
+  const texts = {
+    message: `${subject} ${rule}${note}`,
+    ...(redacted !== undefined && { redacted: abridge(`${subject} ${redacted}${note}`) }),
+  }
+  if (leaf !== undefined) return { key: leaf.key, foundAt: leaf.key, ...texts }
+  // Any other message names a folder.
+  const isMissing = error.params.missingProperty !== undefined
+  const key = isMissing ? fromText(keys.keyOf(names)) : undefined
+  return { key, foundAt: keys.firstBelow(names)?.key, ...texts }
+}
+
+/** Every revision must be valid, so a user may be unable to change such keys one by one. */
+function togetherNote(keys: readonly string[]): string {
+  const distinct = [...new Set(keys)]
+  const isFolder = (key: string) =>
+    distinct.some((other) => other !== key && other.startsWith(key.replace(/\/?$/, '/')))
+  const { length } = distinct.filter((key) => key !== '' && !isFolder(key))
+  if (length < 2) return ''
+  return ` (change ${length === 2 ? 'both keys' : 'these keys'} in one import or transaction)`
+}
+
+/** Maps paths in the validated object to keys. */
+class KeyNames {
+  readonly #prefix: string
+  readonly #leaves: ReadonlyMap<string, CheckedEntry>
+
+  constructor(prefix: string, leaves: ReadonlyMap<string, CheckedEntry>) {
+    this.#prefix = prefix
+    this.#leaves = leaves
+  }
+
+  /** The setting that is at this path, or whose value contains it. */
+  leafOf(names: Names): CheckedEntry | undefined {
+    return this.#leaves.get(names.slice(0, this.#keyLength(names)).join('/'))
+  }
+
+  /** The key of that setting, or else the name of a folder or of an absent key. */
+  keyOf(names: Names): string {
+    return this.#prefix + names.slice(0, this.#keyLength(names)).join('/')
+  }
+
+  nameOf(names: Names): string {
+    const inner = names.slice(this.#keyLength(names))
+    return (
+      quote(this.keyOf(names)) + (inner.length > 0 ? ` at ${quote(`/${inner.join('/')}`)}` : '')
+    )
+  }
+
+  /** Prefers a setting of the imported file. */
+  firstBelow(names: Names): CheckedEntry | undefined {
+    const folder = `${names.join('/')}/`
+    const below = [...this.#leaves]
+      .filter(([key]) => key.startsWith(folder))
+      .map(([, leaf]) => leaf)
+    return below.find(({ line }) => line !== undefined) ?? below[0]
+  }
+
+  #keyLength(names: Names): number {
+    for (let length = 1; length < names.length; length++) {
+      if (this.#leaves.has(names.slice(0, length).join('/'))) return length
+    }
+    return names.length
+  }
 }
 
 function placeOf({ line }: CheckedEntry): string {

@@ -26,6 +26,7 @@ test.each([
   expect(errors.map(() => 0)).toHaveLength(200)
   expect(errors.violationCount).toBe(count)
   expect(errors.violations[0].instancePath).toBe('/0')
+  expect(errors.withContext.filter(({ data }) => data !== undefined)).toEqual([])
 })
 
 test.each([

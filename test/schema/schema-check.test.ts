@@ -29,7 +29,7 @@ test('names keys and lines, but no values', async () => {
   const values = { mail: 'hunter2', price: '19.99', name: '_', list: '["hunter2"]', 'x/y': '1' }
   expect(await check({ 's.json': schema }, values)).toEqual([
     '"p/constructor" is required',
-    'line 1: "p/mail" must match format "email"',
+    'line 1: "p/mail" must match format "email", such as name@example.com',
     'line 4: "p/list" at "/0" must be integer',
     'line 5: "p/x" is not allowed',
   ])
@@ -38,7 +38,7 @@ test('names keys and lines, but no values', async () => {
 test('reads the tree as client.config does', async () => {
   const files = { 's.json': { $schema, additionalProperties: { type: ['string', 'integer'] } } }
   expect(await check(files, { '': '', 'folder/': '', a: 'text' })).toEqual([])
-  expect(await check(files, { a: '\xff' })).toEqual(['line 1: "p/a" must be string,integer'])
+  expect(await check(files, { a: '\xff' })).toEqual(['line 1: "p/a" must be string or integer'])
   expect((await check(files, { a: '1', 'a/b': '1' }))[0]).toContain('"p/a", "p/a/b"')
   const integers = { 's.json': { $schema, additionalProperties: { type: 'integer' } } }
   expect((await check(integers, { a: '9007199254740993' }))[0]).toContain('beyond 2^53')
@@ -111,7 +111,7 @@ test('a recursive schema that descends into the data is no cycle', async () => {
   const type = ['object', 'array']
   const files = { 's.json': { $schema, type, items: self, additionalProperties: self } }
   expect(await check(files, { 'a/b': '[[]]', 'a/c': '1' })).toEqual([
-    'line 2: "p/a/c" must be object,array',
+    'line 2: "p/a/c" must be object or array',
   ])
   const deep = '['.repeat(50_000) + ']'.repeat(50_000)
   await expect(check(files, { a: deep })).rejects.toThrow('a value is nested too deeply')

@@ -36,11 +36,11 @@ export interface SchemaRecheck extends SchemaTarget {
 }
 
 export interface Violation {
-  /** The one key that `message` names, which may be absent. Undefined if it names a folder or several keys. */
+  /** The key at fault, which may be absent. Undefined for a folder or several keys. */
   readonly key: ByteString | undefined
   /** Names the key and the rule, but no value: `"shop/discount" must be <= 50`. */
   readonly message: string
-  /** Replaces a `message` that lists values of the schema, for a caller who may not read that. */
+  /** Replaces a `message` that has values of the schema or other keys, for a caller who may not read the prefix. */
   readonly redacted?: string | undefined
   /** The setting that `message` names, or one in the folder that it names. Locates it in a file. */
   readonly foundAt?: ByteString | undefined

@@ -271,7 +271,7 @@ describe('a schema', () => {
     const txn = { success: [putOp('shop/a1', 'x'), putOp('shop/a2', 'x')] }
     await expect(wait(store.txn(txn))).rejects.toThrow('must be one of ["s3cr3t"]')
     await expect(wait(store.txn(txn, asAnn))).rejects.toThrow(
-      /: "shop\/a1" must be one of the allowed values; "shop\/a2" must be equal to constant$/,
+      /: "shop\/a1" must be one of the allowed values; "shop\/a2" must be the value that the schema specifies$/,
     )
   })
 

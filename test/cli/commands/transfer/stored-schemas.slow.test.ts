@@ -72,7 +72,7 @@ test('says what was written before a batch was rejected', async () => {
   const plan = planImport(file, [], { limits, hasTopic: () => true })
   const options = { limits, signal: new AbortController().signal, onProgress() {} }
   await expect(applyImport(store, plan, options)).rejects.toThrow(
-    /is required by "b"\n1 of 3 changes were applied; import the rest in smaller files/,
+    /is required when "p\/b" is set .*\n1 of 3 changes were applied; import the rest in smaller files/,
   )
   expect(await client.list('p/')).toMatchObject([{ key: 'p/a' }])
 })
