@@ -65,7 +65,7 @@ async function imported(format: ConfigFormat, pairs: string[][], written?: strin
   schemaProblems((value) => (validated = value), 'p/', entries)
   const options = { inherited: {}, allowed: [], isTyped: true }
   return {
-    variables: Object.fromEntries(buildEnvironment(layersOf(snapshot, ['p/']), options, () => {})),
+    variables: Object.fromEntries(buildEnvironment(layersOf(snapshot, ['p/']), options)),
     config: mergeSettings(settingsOf(snapshot, ['p/'], { decode: String })),
     validated,
     driftOverTyped: planImport(file, (await read(true)).entries, {}).changes,
@@ -84,21 +84,18 @@ async function imported(format: ConfigFormat, pairs: string[][], written?: strin
 }
 
 test.each(nestedFormats)('%s keeps its values, types and spellings', async (format) => {
-  const property = fc.asyncProperty(
-    settings(fc.oneof(quoted, typedValue(format))),
-    async (pairs) => {
-      const { expectExports, ...readers } = await imported(format, pairs)
-      const object = mapped(pairs, parsedOf)
-      const variables = mapped(pairs, variableOf)
-      expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
-      await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
-    },
-  )
+  const property = fc.property(settings(fc.oneof(quoted, typedValue(format))), async (pairs) => {
+    const { expectExports, ...readers } = await imported(format, pairs)
+    const object = mapped(pairs, parsedOf)
+    const variables = mapped(pairs, variableOf)
+    expect(readers).toEqual({ variables, config: object, validated: object, driftOverTyped: [] })
+    await expectExports([format, 'nested-json', 'nested-yaml', ...flatFormats])
+  })
   await fc.assert(property, { numRuns: cases(50) })
 })
 
 test.each(flatFormats)('%s keeps its text', async (format) => {
-  const property = fc.asyncProperty(settings(quoted), async (pairs) => {
+  const property = fc.property(settings(quoted), async (pairs) => {
     const { variables, config, validated, driftOverTyped, expectExports } = await imported(
       format,
       pairs,
@@ -133,7 +130,7 @@ const files: Record<ConfigFormat, (value: string) => string> = {
 test.each([...nestedFormats, ...flatFormats])(
   '%s keeps a spelling or rejects it',
   async (format) => {
-    const property = fc.asyncProperty(spelling, async (value) => {
+    const property = fc.property(spelling, async (value) => {
       const readers = await imported(format, [], files[format](value)).catch((error) => {
         expect(nestedFormats).toContain(format)
         expect(error.message).toMatch(/^line 1\b/)

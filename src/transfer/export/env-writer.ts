@@ -18,9 +18,9 @@ export function writeEnv(input: WriterInput): string {
   const lines: string[] = []
   for (const { key, name, text } of variables) {
     const value = checkedText(input, key, text)
-    if (/\W/.test(name)) {
+    if (/^\d|\W/.test(name)) {
       input.reject(
-        'a shell cannot set a name with "." or "-"; use nested-json, or see "metastore help run"',
+        'a shell cannot set a name that starts with a digit or has characters other than ASCII letters, digits and "_"; use nested-json, or see "metastore help run"',
         key,
       )
     }

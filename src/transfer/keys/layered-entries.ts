@@ -50,13 +50,13 @@ export function mergeFlat(
 ): readonly Layer[] {
   if (layers.length === 1) return layers
   const owners = new Map(
-    layers.flatMap((layer) => layer.entries.map(([key]) => [idOf(key), layer])),
+    layers.flatMap((layer) => layer.entries.map(([key]) => [idOf(textOf(key)), layer])),
   )
   const merged = options.isTyped ? mergedValues(layers) : new Map<ByteString, ByteString>()
   const visible = layers.map((layer) => ({
     prefix: layer.prefix,
     entries: layer.entries
-      .filter(([key]) => owners.get(idOf(key)) === layer)
+      .filter(([key]) => owners.get(idOf(textOf(key))) === layer)
       .map(([key, value]): Entry => [key, merged.get(key) ?? value]),
   }))
   if (!splitsValues(options.names)) return visible

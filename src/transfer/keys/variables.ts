@@ -8,30 +8,23 @@ import {
 } from './flat-settings.js'
 import type { KeyProblem } from './key-problems.js'
 
-interface Naming {
-  readonly rename: (key: string) => string
-  /** The keys that have a name. */
-  readonly valid: RegExp
-  /** What `valid` allows besides the usual characters, for the error. */
-  readonly extra?: string
-}
-
-const plainKey = /^[A-Za-z_][\w/.-]*$/
 const upperCase = (key: string) => key.replace(/[/.-]/g, '_').toUpperCase()
 
-const namings: Record<NonNullable<NameStyle> | 'default', Naming> = {
-  default: { rename: upperCase, valid: plainKey },
-  keep: { rename: (key) => key.replaceAll('/', '_'), valid: plainKey },
-  spring: {
-    rename: (key) => upperCase(key.replace(/[-\]]/g, '').replace(/[/.]?\[/g, '_')),
-    valid: /^[A-Za-z_][\w/.[\]-]*$/,
-    extra: '"[", "]", ',
-  },
-  dotnet: {
-    rename: (key) => key.replace(/[/:]/g, '__'),
-    valid: /^[A-Za-z_][\w/.:-]*$/,
-    extra: '":", ',
-  },
+/**
+ * Spring looks for a property without any `-` and `_` in its words, or with all of them as `_`, so
+ * it misses a mixture. A key such as `SERVER_PORT` is already a variable, whose `_` are separators.
+ */
+function springName(key: string): string {
+  const path = key.replace(/[/.]?\[/g, '/').replaceAll(']', '')
+  const variable = /^\w+(?=$|\/\d+(?:$|[/.]))/.exec(path)?.[0] ?? ''
+  return upperCase(variable + path.slice(variable.length).replace(/[-_]/g, ''))
+}
+
+const namings: Record<NonNullable<NameStyle> | 'default', (key: string) => string> = {
+  default: upperCase,
+  keep: (key) => key.replaceAll('/', '_'),
+  spring: springName,
+  dotnet: (key) => key.replace(/[/:]/g, '__'),
 }
 
 export interface Variable {
@@ -40,17 +33,12 @@ export interface Variable {
   readonly text: string
 }
 
-export interface NameProblem extends KeyProblem {
-  /** Set if the only fault is a character that variable names lack. */
-  readonly isOddName?: boolean
-}
-
 /**
  * Whether `run` also sets a key as it is written, such as `http_proxy` beside `HTTP_PROXY`. Only its
  * program knows which one it reads.
  */
 export function keepsSpelling(key: string, names: NameStyle): boolean {
-  return names === undefined && !key.includes('/') && plainKey.test(key)
+  return names === undefined && !key.includes('/') && nameProblem(key, key) === undefined
 }
 
 /** Whether a key has only its own spelling, because another one is named like it in upper case. */
@@ -62,7 +50,7 @@ export function yieldsName(key: string, names: NameStyle, keys: ReadonlySet<stri
 
 /** Returns a text that is equal for two keys or names if the program takes them for one setting. */
 export function settingId(key: string, names: NameStyle): string {
-  const name = namings[names ?? 'default'].rename(key)
+  const name = namings[names ?? 'default'](key)
   return names === 'dotnet' ? name.toUpperCase() : name
 }
 
@@ -72,19 +60,19 @@ export function variableNames(
   style?: NameStyle,
 ): {
   names: Map<string, string>
-  problems: NameProblem[]
+  problems: KeyProblem[]
 } {
-  const naming = namings[style ?? 'default']
+  const rename = namings[style ?? 'default']
   const names = new Map<string, string>()
   const owners = new Map<string, string>()
-  const problems: NameProblem[] = []
+  const problems: KeyProblem[] = []
   const all = new Set(keys)
   for (const key of keys) {
-    const name = naming.rename(key)
+    const name = rename(key)
     const id = settingId(key, style)
     const owner = owners.get(id)
-    const reason = nameProblem(key, naming)
-    if (reason !== undefined) problems.push({ keys: [key], reason, isOddName: key[0] !== '/' })
+    const reason = nameProblem(key, name)
+    if (reason !== undefined) problems.push({ keys: [key], reason })
     else if (yieldsName(key, style, all)) names.set(key, key)
     else if (owner !== undefined) {
       problems.push({ keys: [owner, key], reason: `these keys collide as ${excerpt(name)}` })
@@ -100,7 +88,7 @@ export function variableNames(
 export function variablesOf(
   values: Iterable<readonly [key: string, stored: string]>,
   options: FlatOptions,
-): { variables: Variable[]; problems: NameProblem[] } {
+): { variables: Variable[]; problems: KeyProblem[] } {
   const settings = [...values].flatMap(([key, stored]) =>
     flatSettings(stored, options).map((setting) => ({
       key,
@@ -125,20 +113,22 @@ export function variablesOf(
 /** Returns the texts of one key's variables by name, as {@link variablesOf} would. */
 export function textsOfKey(key: string, stored: string, options: FlatOptions): Map<string, string> {
   const texts = new Map<string, string>()
-  const { valid, rename } = namings[options.names ?? 'default']
+  const rename = namings[options.names ?? 'default']
   if (splitsValues(options.names)) {
     for (const { name, text } of variablesOf([[key, stored]], options).variables)
       texts.set(name, text)
-  } else if (valid.test(key)) {
+  } else if (nameProblem(key, rename(key)) === undefined) {
     for (const [, text] of flatSettings(stored, options)) texts.set(rename(key), text)
   }
   return texts
 }
 
-function nameProblem(key: string, { valid, extra = '' }: Naming): string | undefined {
+function nameProblem(key: string, name: string): string | undefined {
   if (key.startsWith('/')) return 'a name cannot start with "/"; add it to the prefix'
-  if (valid.test(key)) return undefined
-  return `a variable name must start with a letter or "_", followed by ASCII letters, digits, ${extra}"_", "/", "." or "-"`
+  if (name === '') return 'the variable name would be empty; rename the key'
+  // Decoding replaces invalid UTF-8 with U+FFFD.
+  if (!/[=\0\ufffd\p{Surrogate}]/u.test(name)) return undefined
+  return 'a variable name must be UTF-8 text without "=" or NUL; rename the key'
 }
 
 /** Whether a name's case looks deliberate, as in `TF_VAR_region`, `http_proxy` or `db__host`. */

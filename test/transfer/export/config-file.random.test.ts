@@ -53,6 +53,7 @@ test.each([
   ['properties', { '': 'x', a: '\0' }, /"p\/a": binary.*; "p\/": .*empty/],
   ['properties', { 'a.b': '', 'a/b': '' }, /"p\/a.b", "p\/a\/b": .*collide as a\.b/],
   ['env', { 'a-b': '', 'a/b': '', c: '"\\u0000"' }, /"p\/a-b", "p\/a\/b": .*A_B; "p\/c": .*NUL/],
+  ['env', { '2fa': '', 'a;b': '' }, /"p\/2fa", "p\/a;b": a shell cannot set/],
   ['env', { optind: 'a[$(date)]', seconds: '5' }, /env: "p\/optind": .*as code$/],
 ] as const)('%s rejects %j', async (format, values, message) => {
   await expect(exported(format, Object.entries(values), true)).rejects.toThrow(message)

@@ -23,10 +23,10 @@ test('keys that do not fit a tree are named', () => {
 })
 
 test('variable names are upper case, valid and distinct', () => {
-  const { names, problems } = variableNames(['db/host', 'db-host', 'a.b', '1a', 'ß', '/a', 'a\n'])
-  expect([...names.values()]).toEqual(['DB_HOST', 'A_B'])
+  const { names, problems } = variableNames(['db/host', 'db-host', 'a.b', '1a', 'a=', '/a', 'a\0'])
+  expect([...names.values()]).toEqual(['DB_HOST', 'A_B', '1A'])
   expect(describeProblems(problems, 'p/')).toMatch(
-    /^"p\/db\/host", "p\/db-host": .* DB_HOST; "p\/1a", "p\/ß", "p\/a\\n": .*; "p\/\/a": /,
+    /^"p\/db\/host", "p\/db-host": .* DB_HOST; "p\/a=", "p\/a\\.*": .*; "p\/\/a": /,
   )
 })
 

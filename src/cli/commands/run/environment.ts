@@ -99,16 +99,14 @@ function decodedLayer({ prefix, entries }: EncodedLayer): Layer {
 
 /**
  * Returns the inherited variables without credentials, overridden by each layer in turn.
- * @param onSkipped gets the keys that no variable can be named after, even if there are none
  * @throws Error that names keys but never quotes a value
  */
 export function buildEnvironment(
   layers: readonly Layer[],
   options: EnvironmentOptions,
-  onSkipped: (problems: readonly KeyProblem[]) => void,
 ): Environment {
   const { inherited, allowed, names } = options
-  const { stored, problems, skipped } = storedVariables(layers, options)
+  const { stored, problems } = storedVariables(layers, options)
   // One flag covers both spellings of a key.
   const permitted = names === undefined ? allowed.map((name) => name.toUpperCase()) : allowed
   const environment = new Map<string, string>()
@@ -134,7 +132,6 @@ export function buildEnvironment(
   }
   const { altered = [] } = options
   rejectAlteredVariables(altered.filter((name) => environment.get(name) === inherited[name]))
-  onSkipped(skipped)
   let bytes = 0
   for (const [name, text] of environment) bytes += sizeOf(name, text) + pointerBytes
   if (bytes <= maxEnvironmentBytes) return environment
@@ -148,9 +145,8 @@ type StoredVariable = Variable & { readonly isText: boolean }
 function storedVariables(
   layers: readonly Layer[],
   options: FlatOptions,
-): { stored: Map<string, StoredVariable>; problems: KeyProblem[]; skipped: KeyProblem[] } {
+): { stored: Map<string, StoredVariable>; problems: KeyProblem[] } {
   const problems: KeyProblem[] = []
-  const skipped: KeyProblem[] = []
   const idOf = (key: string) => settingId(key, options.names)
   const merged = mergeFlat(encodedLayers(layers), options, idOf)
   const variables = new Map<string, StoredVariable>()
@@ -159,9 +155,8 @@ function storedVariables(
       entries.map(([key, value]) => [key, value.toString()]),
       options,
     )
-    for (const { keys, reason, isOddName } of mapped.problems) {
-      const list = isOddName ? skipped : problems
-      list.push({ keys: keys.map((key) => prefix + key), reason })
+    for (const { keys, reason } of mapped.problems) {
+      problems.push({ keys: keys.map((key) => prefix + key), reason })
     }
     const binary = new Set(entries.filter(([, value]) => !isUtf8(value)).map(([key]) => key))
     for (const { key, name, text } of mapped.variables) {
@@ -169,7 +164,7 @@ function storedVariables(
       variables.set(id, { key: prefix + key, name, text, isText: !binary.has(key) })
     }
   }
-  return { stored: variables, problems, skipped }
+  return { stored: variables, problems }
 }
 
 function valueProblem(name: string, text: string, isText: boolean): string | undefined {

@@ -27,7 +27,6 @@ import {
   caseWarnings,
   describeProblems,
   type FlatOptions,
-  type KeyProblem,
   type NameStyle,
   splitsValues,
 } from '../../../transfer/keys/index.js'
@@ -230,15 +229,9 @@ function environmentsOf(
 ) {
   const sources = new WeakMap<Environment, PrefixSnapshot>()
   const sourceOf = (environment: Environment) => sources.get(environment) as PrefixSnapshot
-  let lastSkipped = ''
-  const onSkipped = (problems: readonly KeyProblem[]): void => {
-    const skipped = describeProblems(problems)
-    if (skipped !== '' && skipped !== lastSkipped) warn(`the program does not get ${skipped}`)
-    lastSkipped = skipped
-  }
   const environmentOf = (snapshot: PrefixSnapshot): Environment => {
     const layers = expandedLayers(layersOf(snapshot, prefixes), options)
-    const environment = buildEnvironment(layers, options, onSkipped)
+    const environment = buildEnvironment(layers, options)
     checkSchema?.(layers)
     sources.set(environment, snapshot)
     return environment

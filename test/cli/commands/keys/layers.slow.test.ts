@@ -24,16 +24,12 @@ function consumers(...values) {
     run: (options = {}) =>
       Object.fromEntries(
         [
-          ...buildEnvironment(
-            layersOf(snapshot, prefixes),
-            {
-              inherited: {},
-              allowed: [],
-              isTyped: true,
-              ...options,
-            },
-            () => {},
-          ),
+          ...buildEnvironment(layersOf(snapshot, prefixes), {
+            inherited: {},
+            allowed: [],
+            isTyped: true,
+            ...options,
+          }),
         ].filter(([name]) => name === name.toUpperCase()),
       ),
     async exported(...flags) {

@@ -31,14 +31,13 @@ test('folder markers and the keys of a longer prefix are left out of a layer', (
 })
 
 /** Each layer has the prefix `p/`. */
-function environmentOf(layers, options = {}, onSkipped = (_) => {}) {
+function environmentOf(layers, options = {}) {
   const entriesOf = (layer) =>
     Object.entries(layer).map(([key, value]) => [key, Buffer.from(value)])
   return Object.fromEntries(
     buildEnvironment(
       layers.map((layer) => ({ prefix: 'p/', entries: entriesOf(layer) })),
       { inherited: {}, allowed: [], isTyped: false, ...options },
-      onSkipped,
     ),
   )
 }
@@ -64,18 +63,20 @@ test.each([
   expect(environmentOf(layers)).toEqual(expected)
 })
 
-test('a key that cannot be a variable is skipped and reported', () => {
-  const skipped = []
-  const layer = { $schema: 'x', 'tabs/local news': 'y', 'a=b': 'z', PORT: '80' }
-  const onSkipped = (problems) => skipped.push(...problems.flatMap(({ keys }) => keys))
-  expect(environmentOf([layer], {}, onSkipped)).toEqual({ PORT: '80' })
-  expect(skipped).toEqual(['p/$schema', 'p/tabs/local news', 'p/a=b'])
+test('a key that a shell could not set is delivered too', () => {
+  const layers = [{ '2fa': 'a', $schema: 'b', 'tabs/local news': 'c', 'x/é': '' }, { 'x/É': 'd' }]
+  const upperCase = { '2FA': 'a', $SCHEMA: 'b', 'TABS_LOCAL NEWS': 'c', X_É: 'd' }
+  expect(environmentOf(layers)).toEqual({ ...upperCase, '2fa': 'a', $schema: 'b' })
 })
 
 test.each([
   [{ 'a/b': '1', a_b: '2' }, /p\/a\/b.*p\/a_b/],
   [{ 'ld/preload': 'x' }, /p\/ld\/preload.*--allow-env LD_PRELOAD/],
   [{ npm_config_prefix: 'x' }, /--allow-env NPM_CONFIG_PREFIX/],
+  [{ 'a=b': 'x' }, /p\/a=b.*rename the key/],
+  [{ 'a\0': 'x' }, /without "=" or NUL/],
+  [{ '': 'x' }, /would be empty/],
+  [{ 'BASH_FUNC_ls%%': 'x' }, /can load code/],
   [{ '/a': 'x' }, /cannot start with "\/"/],
   [{ a: '"\\u0000"' }, /p\/a.*NUL/],
   [{ a: '"\\ud800"' }, /p\/a.*UTF-8/],
@@ -92,6 +93,11 @@ test.each([
     'spring',
     { 'db/max-size': '1', 'a[0].b': '2', l: '[1.10,{"x":null}]', e: '[]', s: '"[1]"' },
     { DB_MAXSIZE: '1', A_0_B: '2', L_0: '1.10', L_1_X: '', E: '', S: '[1]' },
+  ],
+  [
+    'spring',
+    { 'my-app/max_size': '1', 'my_app.minSize': '2', SERVER_PORT: '3', MY_HOSTS: '[{"a_b":4}]' },
+    { MYAPP_MAXSIZE: '1', MYAPP_MINSIZE: '2', SERVER_PORT: '3', MY_HOSTS_0_AB: '4' },
   ],
   [
     'dotnet',
@@ -123,9 +129,9 @@ test.each([
 test('variables that load code are told from ordinary settings', () => {
   const unsafe = `Path LD_AUDIT DYLD_INSERT_LIBRARIES BASH_ENV NODE_OPTIONS PYTHONPATH RUBYOPT PERL5OPT
     _JAVA_OPTIONS JAVA_TOOL_OPTIONS DOTNET_STARTUP_HOOKS PHPRC LUA_INIT GIT_SSH_COMMAND OPENSSL_CONF GCONV_PATH
-    DOTNET_GCName DOTNET_GCPath RUBY_GC_LIBRARY`
+    DOTNET_GCName DOTNET_GCPath RUBY_GC_LIBRARY GIT_CONFIG_KEY_0 GIT_EXEC_PATH GIT_DIR GIT_ASKPASS GIT_EDITOR`
   const ordinary =
-    'NODE_ENV LDAP_URL DB_PATH PORT PYTHONUNBUFFERED GIT_SHA GITHUB_TOKEN CORS_ORIGIN DOTNET_gcServer'
+    'NODE_ENV LDAP_URL DB_PATH PORT PYTHONUNBUFFERED GIT_SHA GITHUB_TOKEN CORS_ORIGIN DOTNET_gcServer GIT_BRANCH_FORMAT GIT_REPO_URL PERLIN_SEED BUNDLE_ID'
   expect(unsafe.split(/\s+/).filter((name) => !loadsCode(name))).toEqual([])
   expect(ordinary.split(' ').filter(loadsCode)).toEqual([])
 })

@@ -124,15 +124,6 @@ test.each(['', ' --prefix base/'])('run%s --schema rejects before a restart', as
   expect((await stop()).err).toMatch(/^metastore: keeping .*port" must be integer\n$/)
 })
 
-test('run warns once of a key that cannot be a variable, and takes the change', async () => {
-  const { client, launch } = await start()
-  const { stop } = launch('run --prefix web/ --report instances/', ...service)
-  await reportOf(client, isRunning)
-  await reportOf(client, runs(await client.put('web/$schema', 'a')))
-  await reportOf(client, runs(await client.put('web/$schema', 'b')))
-  expect((await stop()).err.match(/does not get "web\/\$schema"/g)).toHaveLength(1)
-})
-
 test('run does not report the fields inside a value', async () => {
   const { client, launch } = await start()
   launch('run --prefix web/ --typed --names spring --report instances/', ...service)
