@@ -7,6 +7,7 @@ import {
   toByteString,
 } from '../base/encoding/bytes.js'
 import { hasCode } from '../base/errors/errors.js'
+import { isCoordinationEntry } from '../domain/keys/coordination-keys.js'
 import type {
   Change,
   FailureKind,
@@ -93,6 +94,7 @@ export function entryOf(keyValue: KeyValue): StoredEntry {
     createRevision,
     modRevision,
     isLeased: lease !== 0n,
+    ...(isCoordinationEntry(keyValue) && { isCoordination: true }),
   }
 }
 
@@ -109,10 +111,10 @@ function compareOf(guard: Guard): Compare {
   return Compare.create({ ...condition, ...prefixRange(prefix), modRevision: revision + 1 })
 }
 
-function operationOf({ key: name, before, after }: Change): RequestOp {
+function operationOf({ key: name, after }: Change): RequestOp {
   const key = fromByteString(name)
   if (after === undefined) return deleteOp({ key })
-  return putOp({ key, value: fromByteString(after), ignoreLease: before?.isLeased ?? false })
+  return putOp({ key, value: fromByteString(after) })
 }
 
 function keyChangeOf({ key, before, after }: Change): KeyChange {
@@ -121,7 +123,6 @@ function keyChangeOf({ key, before, after }: Change): KeyChange {
     value: fromByteString(after ?? ''),
     modRevision: before?.modRevision ?? 0,
     isDeletion: after === undefined,
-    ignoreLease: before?.isLeased ?? false,
   })
 }
 

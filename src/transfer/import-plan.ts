@@ -16,7 +16,7 @@ import { quoteKey } from './utf8.js'
 
 /**
  * One line of a diff. To apply it, require the key's mod revision to equal `before.modRevision`
- * (0 for an addition), and put with `ignoreLease` if `before.isLeased`.
+ * (0 for an addition). A put detaches the key from any lease.
  */
 export interface Change {
   readonly key: ByteString
@@ -66,9 +66,9 @@ const requestOverheadBytes = 256
 
 /**
  * Compares a file with the store. A key that was exported with a lease is skipped, because its copy
- * would never expire. Like a rollback, pruning skips any key that belongs to a client,
- * now or in the file. A configuration file that names a leased key changes its value. Consumer
- * offsets are written only if they are lost, and a rollout state key never is.
+ * would never expire. Any other value of the file ends up without a lease, even if its text is
+ * stored already. Pruning deletes no bookkeeping and no coordination key. Consumer offsets are
+ * written only if they are lost, and a rollout state key never is.
  * @param current The stored entries for the file's keys and, to prune, all under `file.prefix`.
  * @throws ImportError if the file cannot be used to prune, the prune needs `force`, or an entry fits
  * no transaction
@@ -83,7 +83,9 @@ export function planImport(
   const remaining = new Map<ByteString, StoredEntry>()
   for (const entry of current) remaining.set(entry.key, entry)
   const isPruned = prunedBy(scope)
-  const stored = [...remaining.values()].filter((each) => isPruned(each) && !belongsToClient(each))
+  // A dump can cover any program's keys, so its unknown leased keys may be locks of another shape.
+  const isSpared = file.isDump ? belongsToClient : isNoSetting
+  const stored = [...remaining.values()].filter((each) => isPruned(each) && !isSpared(each))
   const changes: Change[] = []
   const unchangedEntries: StoredEntry[] = []
   const add = (change: Change, line?: number): void => {
@@ -104,14 +106,14 @@ export function planImport(
     remaining.delete(key)
     if (isLeased || isRecordKey(key)) skipped.push(key)
     else if (areLostOffsets(entry, before, hasTopic)) add({ key, before, after: value }, line)
-    else if (prune && (belongsToClient(entry) || (file.isDump && belongsToClient(before))))
+    else if (prune && (belongsToClient(entry) || (file.isDump && isNoSetting(before))))
       skipped.push(key)
-    else if (before?.value === value) unchangedEntries.push(before)
+    else if (before?.value === value && !before.isLeased) unchangedEntries.push(before)
     else if (holdsOffsets(entry) || holdsOffsets(before)) skipped.push(key)
     else add({ key, before, after: value }, line)
   }
   for (const before of [...remaining.values()].filter(isPruned)) {
-    if (belongsToClient(before)) skipped.push(before.key)
+    if (isSpared(before)) skipped.push(before.key)
     else add({ key: before.key, before, after: undefined })
   }
   const deleted = changes.filter(({ after }) => after === undefined).map(({ key }) => key)
@@ -129,6 +131,10 @@ export function planImport(
     skipped,
     forced,
   }
+}
+
+function isNoSetting(entry: StoredEntry | undefined): boolean {
+  return entry?.isCoordination === true || isBookkeeping(entry)
 }
 
 /** The keys that a plan sets, deletes or finds unchanged. */

@@ -22,7 +22,7 @@ interface WarningOptions {
 }
 
 /**
- * Returns warnings about the conflicts of a dump, and those with leased keys, which no import removes.
+ * Returns warnings about the conflicts of a dump, and those with leased keys, which expire.
  * @throws ImportError for any other conflict
  */
 export async function importWarnings(

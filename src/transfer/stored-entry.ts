@@ -11,6 +11,8 @@ export interface StoredEntry {
   readonly createRevision?: number
   readonly modRevision: number
   readonly isLeased: boolean
+  /** Set for a leased key that is no setting, such as a lock. See `isCoordinationKey`. */
+  readonly isCoordination?: boolean
 }
 
 /** Topic metadata belongs to one cluster, so it is transferred only if the prefix asks for it. */

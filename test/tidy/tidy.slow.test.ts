@@ -204,6 +204,7 @@ const portable = [
   ...listFiles('src/domain/keys/secrets', () => true),
   'src/domain/keys/consumer-offsets.ts',
   'src/domain/keys/client-keys.ts',
+  'src/domain/keys/coordination-keys.ts',
   'src/domain/keys/topic-names.ts',
   'src/domain/keys/reserved-prefix.ts',
   'src/domain/rules/rule-limits.ts',

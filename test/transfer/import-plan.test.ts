@@ -46,7 +46,11 @@ test.each([
   [6, 0, true],
 ])('a prune of %i keys that keeps %i needs force: %s', async (deleted, kept, needsForce) => {
   const keys = (name, length) => Array.from({ length }, (_, at) => stored(`a/${name}${at}`))
-  const locks = keys('lock', 10).map((entry) => ({ ...entry, isLeased: true }))
+  const locks = keys('lock', 10).map((entry) => ({
+    ...entry,
+    isLeased: true,
+    isCoordination: true,
+  }))
   const file = { prefix: 'a/', entries: [...keys('kept', kept), ...keys('new', 10)] }
   const current = [...keys('old', deleted), ...keys('kept', kept), ...locks]
   const plan = (force) => planImport(file, current, { prune: true, force })

@@ -47,6 +47,7 @@ export function settingsOf(
   return prefixes.map((prefix, index) => {
     const settings: Setting[] = []
     for (const entry of layers[index] ?? []) {
+      if (entry.isCoordination) continue
       const known = knownSettings.get(entry)
       if (known !== undefined) {
         settings.push(known)

@@ -26,7 +26,7 @@ import {
   recordLimits,
 } from '../fleet/rollout-record.js'
 import { findChangeRevision } from '../source/change-revision.js'
-import type { PrefixSnapshot } from '../source/prefix-snapshot.js'
+import { type PrefixSnapshot, prefixEntryOf } from '../source/prefix-snapshot.js'
 
 /** A proxy can hide a restore, after which a watch misses changes, so the keys are also polled. */
 const recheckMs = 30_000
@@ -141,9 +141,7 @@ export class FleetKeys {
     const revision = await this.#oldestKept(state.revision, now, signal)
     const layerOf = async (prefix: string) => {
       const { kvs } = await this.#readAll(prefix, { revision }, signal)
-      return kvs.map(({ key, value, modRevision, lease }) => {
-        return { key, value, modRevision, isLeased: lease !== 0n }
-      })
+      return kvs.map(prefixEntryOf)
     }
     const layers = await Promise.all(prefixes.map(layerOf))
     if (!isSameState(state, stateOf({ revision, layers }))) return undefined

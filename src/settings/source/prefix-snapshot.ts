@@ -1,5 +1,7 @@
 import { toByteString } from '../../base/encoding/bytes.js'
+import { isCoordinationEntry } from '../../domain/keys/coordination-keys.js'
 import { belongsTo, isFolderMarker } from '../../transfer/keys/index.js'
+import type { KeyValue } from '../../wire/index.js'
 
 export interface PrefixEntry {
   /** The stored key, including the prefix. */
@@ -7,6 +9,16 @@ export interface PrefixEntry {
   readonly value: Buffer
   readonly modRevision: number
   readonly isLeased?: boolean
+  /** Set for a leased key that is no setting, such as a lock. No schema has checked it. */
+  readonly isCoordination?: boolean
+}
+
+/** Copies the bytes, because a view would keep the whole message in memory. */
+export function prefixEntryOf(keyValue: KeyValue): PrefixEntry {
+  const { key, value, modRevision, lease } = keyValue
+  const isLeased = lease !== 0n
+  const entry = { key: Buffer.from(key), value: Buffer.from(value), modRevision, isLeased }
+  return isCoordinationEntry(keyValue) ? { ...entry, isCoordination: true } : entry
 }
 
 /** The keys of several prefixes at one revision. */
@@ -36,9 +48,9 @@ export function hasSettings({ layers }: PrefixSnapshot): boolean {
   return layers.some((layer) => layer.some(isSetting))
 }
 
-/** Whether an entry is more than a folder marker. */
-export function isSetting({ key, value }: PrefixEntry): boolean {
-  return !isFolderMarker(toByteString(key), value)
+/** Whether an entry is neither a folder marker nor a coordination key. */
+export function isSetting({ key, value, isCoordination }: PrefixEntry): boolean {
+  return !isCoordination && !isFolderMarker(toByteString(key), value)
 }
 
 /** Returns the prefixes that have no settings. A key under several belongs to the longest. */
@@ -51,5 +63,7 @@ export function emptyPrefixes({ layers }: PrefixSnapshot, prefixes: readonly Buf
 }
 
 function isSame(a: PrefixEntry, b: PrefixEntry | undefined): boolean {
-  return a === b || (b !== undefined && a.key.equals(b.key) && a.value.equals(b.value))
+  if (a === b) return true
+  if (b === undefined || !a.isCoordination !== !b.isCoordination) return false
+  return a.key.equals(b.key) && a.value.equals(b.value)
 }

@@ -6,7 +6,7 @@ import type { KeyRange } from '../../client/keys.js'
 import { isUnchanged, LiveSession } from '../../client/live/live-session.js'
 import { turnIfDue } from '../../client/time-slice.js'
 import { type Event, EventType, type KeyValue, type RangeRequest } from '../../wire/index.js'
-import type { PrefixEntry, PrefixSnapshot } from './prefix-snapshot.js'
+import { type PrefixEntry, type PrefixSnapshot, prefixEntryOf } from './prefix-snapshot.js'
 
 /** A backlog within both limits is delivered revision by revision, and a larger one as a whole. */
 const maxReplay = { revisions: 200, revisionsTimesKeys: 10_000 }
@@ -76,11 +76,9 @@ class Layer {
     return this.revision === target
   }
 
-  /** Copies the bytes, because a view would keep the whole message in memory. */
-  #put({ key, value, modRevision, lease }: KeyValue): void {
-    const isLeased = lease !== 0n
-    const entry = { key: Buffer.from(key), value: Buffer.from(value), modRevision, isLeased }
-    const name = toByteString(key)
+  #put(keyValue: KeyValue): void {
+    const entry = prefixEntryOf(keyValue)
+    const name = toByteString(entry.key)
     this.#isInOrder &&= this.entries.has(name)
     this.entries.set(name, entry)
   }

@@ -18,6 +18,8 @@ type CachedEntry = readonly [key: string, value: string, modRevision: number]
 interface CachedKeys {
   readonly revision: number
   readonly layers: readonly CachedEntry[][]
+  /** The keys that are no settings, if any. Releases before 0.12.0 ignore this field. */
+  readonly coordinationKeys?: readonly string[]
 }
 
 interface CachedData extends CachedKeys {
@@ -140,8 +142,12 @@ function encode(snapshot: PrefixSnapshot, prefixes: readonly string[]): string {
 }
 
 function encodeKeys({ revision, layers }: PrefixSnapshot): CachedKeys {
+  const coordinationKeys = layers
+    .flat()
+    .flatMap(({ key, isCoordination }) => (isCoordination ? key.toString('latin1') : []))
   return {
     revision,
+    ...(coordinationKeys.length > 0 && { coordinationKeys }),
     layers: layers.map((layer) =>
       layer.map(
         ({ key, value, modRevision }): CachedEntry => [
@@ -173,11 +179,13 @@ function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
 }
 
 function decodeKeys(data: CachedKeys): PrefixSnapshot {
+  const coordinationKeys = new Set(data.coordinationKeys)
   const layers = data.layers.map((layer) =>
     layer.map(([key, value, modRevision]) => ({
       key: Buffer.from(key, 'latin1'),
       value: Buffer.from(value, 'latin1'),
       modRevision,
+      ...(coordinationKeys.has(key) && { isLeased: true, isCoordination: true }),
     })),
   )
   return { revision: data.revision, fromCache: true, layers }

@@ -1,13 +1,10 @@
 import { isRecordKey } from '../../domain/keys/client-keys.js'
+import { decisiveValueBytes, reportStart } from '../../domain/keys/coordination-keys.js'
 import { Command, CommandHeader, type PutRequest, QuotaMargin } from '../../wire/index.js'
 import { type MemberVersions, makeRequire } from '../membership/members.js'
 import { rollbackOf } from '../mvcc/commands/command-rules.js'
 import { chargesVersion } from '../mvcc/release.js'
 import { writesOf } from '../rules/written-keys.js'
-
-/** How every release of the client begins an instance report. */
-const reportStart = /^\{"format":\d{1,4},"host":"/
-const reportStartBytes = 32
 
 /**
  * Returns a copy of a command that a prefix quota has rejected, which may use the quota's margin, or
@@ -39,5 +36,5 @@ function marginOf(command: Command): CommandHeader['quotaMargin'] {
 function isRolloutBookkeeping({ key, value, lease, ignoreLease }: PutRequest): boolean {
   if (isRecordKey(key.toString())) return true
   const isLeased = lease !== 0n || ignoreLease
-  return isLeased && reportStart.test(value.toString('latin1', 0, reportStartBytes))
+  return isLeased && reportStart.test(value.toString('latin1', 0, decisiveValueBytes))
 }

@@ -42,6 +42,12 @@ export function violationError(report: ViolationReport): MetastoreError {
   return new MetastoreError('schema-violation', start + parts.join('; '), { fields })
 }
 
+/** The key is from the caller's own request, so naming it reveals nothing. */
+export function leasedSettingError(key: ByteString): MetastoreError {
+  const message = `${quotePrefix(key)} is a setting under a schema, so it cannot be attached to a lease; write it without one. If it is a lock or a registration, move it out of the schema's prefix, or end its key with "/" and the lease ID or a UUID`
+  return new MetastoreError('schema-violation', message)
+}
+
 export function noValidator(prefix: ByteString): MetastoreError {
   const message = `cannot check ${quotePrefix(prefix)} against its schema: this member has no schema validator`
   return new MetastoreError('schema-check-failed', message)

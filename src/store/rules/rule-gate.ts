@@ -231,7 +231,7 @@ export class RuleGate {
     this.#parts.state.keyValues.auth.admit(command, { skipsLeases: true })
   }
 
-  /** Judged by this member's state, so that locks and leased keys need no lane. */
+  /** Judged by this member's state, so that locks and other coordination keys need no lane. */
   async #effectOf({ command, options }: GatedWrite<unknown>): Promise<Effect> {
     const { state, reads } = this.#parts
     const rules = this.#schemasOf(command)

@@ -18,7 +18,7 @@ import {
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { type KeyRange, keepsLimit, ruleRequestError, withKeptLimit } from '../mvcc/index.js'
-import { chargesVersion } from '../mvcc/release.js'
+import { chargesVersion, leasedSettingsVersion } from '../mvcc/release.js'
 import { byteLimitOf, ceilingOf } from '../mvcc/rules/rule.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
@@ -115,7 +115,13 @@ export class RuleService implements StoreRules {
     }
     const { setSchema } = request
     if (setSchema === undefined) return submit(ChangeRule.create({ request }))
-    return ruleGate.setSchema({ ...request, setSchema }, options, submit)
+    return ruleGate.setSchema({ ...request, setSchema }, options, async (changeRule) => {
+      // From then on, apply also stops the leased settings that a lagging member proposes.
+      if (versions.canRequire(leasedSettingsVersion)) {
+        await proposer.requireVersion(leasedSettingsVersion, { signal: options.signal })
+      }
+      return submit(changeRule)
+    })
   }
 
   quotas(): readonly QuotaStatus[] {

@@ -15,6 +15,7 @@ import {
   type WritePlan,
 } from '../mvcc/index.js'
 import type { Steps } from '../mvcc/steps.js'
+import { leasedSettingError } from './rule-errors.js'
 
 /** The keys of a larger write are not worth remembering. */
 const maxRememberedEdits = 128
@@ -86,13 +87,15 @@ export class SettingsChecks {
 
   /**
    * Plans a write and reads the settings that it edits, both at one revision.
-   * @throws MetastoreError `schema-check-failed`, and the errors of {@link planWrite}
+   * @throws MetastoreError `schema-violation` for a leased setting, `schema-check-failed`, and the
+   * errors of {@link planWrite}
    */
   *plan(
     [reader, readable, write]: Parameters<typeof planWrite>,
     { readsAll, passed }: PlanOptions,
   ): Steps<PlannedChecks> {
     const plan = yield* planWrite(reader, readable, write)
+    if (plan.leasedSetting !== undefined) throw leasedSettingError(plan.leasedSetting)
     const checks: PlannedCheck[] = []
     for (const { rule, edits } of plan.schemas) {
       const { prefix, schema, schemaDigest } = rule

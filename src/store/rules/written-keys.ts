@@ -1,4 +1,5 @@
-import { belongsToClient } from '../../domain/keys/client-keys.js'
+import { isBookkeeping } from '../../domain/keys/client-keys.js'
+import { isCoordinationEntry } from '../../domain/keys/coordination-keys.js'
 import type { Command, DeleteRangeRequest, PutRequest, TxnRequest } from '../../wire/index.js'
 import { rollbackOf } from '../mvcc/commands/command-rules.js'
 import { KeySet, keysOf } from '../mvcc/key-set.js'
@@ -20,7 +21,7 @@ export function writtenKeys(command: Command): KeySet {
   return keys
 }
 
-/** Whether a command could change only keys that are leased or bookkeeping, before and after. */
+/** Whether a command could change only clients' keys, and leave only coordination keys and bookkeeping. */
 export function* writesOnlyClientKeys(
   reader: KeyReader,
   { revision }: Readable,
@@ -38,7 +39,8 @@ export function* writesOnlyClientKeys(
     if (stored !== undefined && !isOfClient(stored)) return false
     const { value } = write.ignoreValue && stored ? stored : write
     const { lease } = write.ignoreLease && stored ? stored : write
-    if (!belongsToClient({ key: write.key, value, isLeased: lease !== 0n })) return false
+    const after = { key: write.key, value, lease }
+    if (!(lease === 0n ? isBookkeeping(after) : isCoordinationEntry(after))) return false
   }
   return true
 }

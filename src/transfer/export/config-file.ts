@@ -41,7 +41,7 @@ interface ConfigFileOptions {
 
 /** @throws an error that names the keys that the format cannot represent */
 export async function writeConfigFile(
-  entries: Iterable<Pick<StoredEntry, 'key' | 'value'>>,
+  entries: Iterable<Pick<StoredEntry, 'key' | 'value' | 'isCoordination'>>,
   { format, prefix, isTyped, names, reader, suggestsNames = false }: ConfigFileOptions,
 ): Promise<{ text: string; warnings: string[] }> {
   const problems: KeyProblem[] = []
@@ -57,7 +57,7 @@ export async function writeConfigFile(
     warn: (reason, ...keys) => warnings.push({ keys, reason }),
   }
   for (const entry of entries) {
-    if (isFolderMarker(entry.key, entry.value)) continue
+    if (entry.isCoordination || isFolderMarker(entry.key, entry.value)) continue
     const name = entry.key.slice(prefix.length)
     const key = decodeUtf8(name)
     const value = decodeUtf8(entry.value)

@@ -1,3 +1,4 @@
+import { isCoordinationKey } from '../../domain/keys/coordination-keys.js'
 import { type PageSource, pagesOf } from '../../domain/keys/paging.js'
 import {
   type Change,
@@ -125,9 +126,7 @@ function keyChangeOf({ key, before, after }: Change): object {
   return {
     key: toBase64(key),
     mod_revision: before?.modRevision,
-    ...(after === undefined
-      ? { is_deletion: true }
-      : { value: toBase64(after), ignore_lease: before?.isLeased || undefined }),
+    ...(after === undefined ? { is_deletion: true } : { value: toBase64(after) }),
   }
 }
 
@@ -139,10 +138,10 @@ function kindOf(error: unknown): FailureKind {
   return rejectionCodes.has(error.code) ? 'rejected' : 'unknown'
 }
 
-function operationOf({ key, before, after }: Change): object {
+function operationOf({ key, after }: Change): object {
   if (after === undefined) return { request_delete_range: { key: toBase64(key) } }
   return {
-    request_put: { key: toBase64(key), value: toBase64(after), ignore_lease: before?.isLeased },
+    request_put: { key: toBase64(key), value: toBase64(after) },
   }
 }
 
@@ -153,11 +152,12 @@ export function entryOf({
   mod_revision,
   lease = '0',
 }: KeyValue): StoredEntry {
+  const entry = { key: fromBase64(key), value: fromBase64(value) }
   return {
-    key: fromBase64(key),
-    value: fromBase64(value),
+    ...entry,
     createRevision: Number(create_revision),
     modRevision: Number(mod_revision),
     isLeased: lease !== '0',
+    ...(isCoordinationKey({ ...entry, lease: BigInt(lease) }) && { isCoordination: true }),
   }
 }

@@ -286,3 +286,19 @@ describe('the cache file', () => {
     expect([errors, await readdir(cacheFile.replace(/[^/]*$/, ''))]).toEqual([[], ['cache.json']])
   })
 })
+
+test('a configuration and its cache leave out locks, also above and below a setting', async () => {
+  const { client, faulty, faults, options } = await setUp({ 'db/host': 'a' })
+  await using lease = await client.lease({ ttlSeconds: 600 })
+  await client.put('db', '', { lease })
+  await client.put(`db/host/${lease.id.toString(16)}`, 'leader', { lease })
+  await client.put('peer', 'b', { lease })
+  const expected = { db: { host: 'a' }, peer: 'b' }
+  {
+    await using config = await client.config('', v.unknown(), options)
+    expect(config.value).toEqual(expected)
+  }
+  faults.beforeRead = () => Promise.reject(new MetastoreError('unreachable'))
+  await using cached = await faulty.config('', v.unknown(), options)
+  expect(cached.value).toEqual(expected)
+})

@@ -90,7 +90,7 @@ export class RuleWriter {
     return this.#send(tag, `transaction on ${key}`, (store) => store.txn(txn), txnAnswer)
   }
 
-  /** A lease turns a setting into a key that the schema ignores, and the next put turns it back. */
+  /** A schema rejects a put with a lease, but such a key can be older than the schema. */
   #drawPut(key: string, tag: string, wanted?: Switch): PutRequest {
     const { random, appliedLog } = this.#world
     const leases = [...appliedLog.state.leases.keys()]

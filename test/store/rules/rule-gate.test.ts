@@ -1,8 +1,9 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import type { Caller } from '../../../src/base/caller.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
-import { isAtRevision } from '../../../src/wire/index.js'
+import { RuleGate } from '../../../src/store/rules/rule-gate.js'
+import { isAtRevision, PutRequest, RequestOp, TxnRequest } from '../../../src/wire/index.js'
 import { bytes, deleteOp, putOp, rejection } from '../../support/requests.js'
 import { idOf, requestTimeoutMs, type Store } from '../store-cluster.js'
 import { enableAuthFor, put, setQuota, setSchema, startWithRules } from './rules-cluster.js'
@@ -42,6 +43,48 @@ describe('a schema', () => {
     expect(await wait(keysOf(store))).toEqual(['shop/discount=50'])
   })
 
+  test('keeps settings off leases, in every form of a put', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait } = started
+    const { id: lease } = await wait(store.leaseGrant({ ttl: 60 }))
+    const [key, lock, old] = ['shop/discount', 'shop/lock', 'shop/old'].map((name) => bytes(name))
+    const value = bytes('5')
+    await wait(store.put({ key, value }))
+    await wait(store.put({ key: old, value, lease }))
+    await wait(setSchema(store, 'shop/', shop))
+    await wait(store.put({ key: lock, lease }))
+    const added = { key: bytes('shop/new'), value, lease }
+    const nested = TxnRequest.create({
+      success: [RequestOp.create({ requestPut: PutRequest.create(added) })],
+    })
+    const { commit } = store.getRaftStatus()
+    for (const write of [
+      () => store.put(added),
+      () => store.put({ key, lease }),
+      () => store.put({ key, lease, ignoreValue: true }),
+      () => store.put({ key: lock, value, ignoreLease: true }),
+      () => store.put({ key: old, value, lease }),
+      () => store.txn({ success: [RequestOp.create({ requestTxn: nested })] }),
+    ]) {
+      await expect(wait<unknown>(write())).rejects.toThrow('cannot be attached to a lease')
+    }
+    expect(store.getRaftStatus().commit).toBe(commit)
+    await wait(store.txn({ failure: nested.success }))
+    await wait(store.put({ ...added, key: bytes(`shop/discount/${lease.toString(16)}`) }))
+    await wait(store.leaseRevoke({ id: lease }))
+    expect(await wait(keysOf(store))).toEqual(['shop/discount=5'])
+  })
+
+  test('rejects a leased setting that was proposed before the schema was applied', async () => {
+    await using started = await startWithRules(1)
+    const { leader: store, wait } = started
+    const { id: lease } = await wait(store.leaseGrant({ ttl: 60 }))
+    await wait(setSchema(store, 'shop/', shop))
+    using _lagging = vi.spyOn(RuleGate.prototype, 'appliesTo').mockReturnValue(false)
+    const write = store.put({ key: bytes('shop/discount'), value: bytes('500'), lease })
+    await expect(wait(write)).rejects.toThrow('cannot be attached to a lease')
+  })
+
   test('reads the whole prefix once, and then only what has changed since', async () => {
     await using started = await startWithRules(3)
     const { cluster, leader, wait, checkerOf } = started
@@ -71,7 +114,9 @@ describe('a schema', () => {
       const key = bytes('shop/a')
       const { id: lease } = await wait(leader.leaseGrant({ ttl: 60 }))
       await wait<unknown>(
-        event === 'a lease' ? follower.put({ key, lease }) : follower.deleteRange({ key }),
+        event === 'a lease'
+          ? follower.deleteRange({ key }).then(() => follower.put({ key, lease }))
+          : follower.deleteRange({ key }),
       )
       const { header } = await wait(put(follower, 'other', ''))
       if (event === 'a compaction')
@@ -177,7 +222,7 @@ describe('a schema', () => {
     expect(checkerOf(leader).checks).toBe(1)
   })
 
-  test('does not hold up leased keys, or other prefixes, during a check', async () => {
+  test('does not hold up locks, or other prefixes, during a check', async () => {
     await using started = await startWithRules(1)
     const { leader: store, wait, checkerOf } = started
     await wait(setSchema(store, 'shop/', shop))
@@ -185,8 +230,9 @@ describe('a schema', () => {
     const check = Promise.withResolvers<void>()
     checkerOf(store).before = () => check.promise
     const slow = put(store, 'shop/a', '1')
-    await wait(store.put({ key: bytes('shop/discount'), value: bytes('500'), lease }))
-    await wait(store.deleteRange({ key: bytes('shop/discount') }))
+    const key = bytes(`shop/leader/${lease.toString(16)}`)
+    await wait(store.put({ key, value: bytes('500'), lease }))
+    await wait(store.deleteRange({ key }))
     await wait(put(store, 'other', '1'))
     check.resolve()
     expect((await wait(slow)).header?.revision).toBe(5)
@@ -206,10 +252,11 @@ describe('a schema', () => {
       put(store, 'shop/t', '1'),
       store.deleteRange({ key: bytes('shop/t') }),
       put(store, 'shop/l', 'setting'),
-      store.put({ key: bytes('shop/l'), value: bytes('leased'), lease }),
+      store.deleteRange({ key: bytes('shop/l') }),
+      store.put({ key: bytes('shop/l'), lease }),
     ]
     await wait(Promise.all(writes))
-    expect(await wait(keysOf(store))).toEqual(['shop/a=off', 'shop/c=changed', 'shop/l=leased'])
+    expect(await wait(keysOf(store))).toEqual(['shop/a=off', 'shop/c=changed', 'shop/l='])
   })
 
   test('rejects a write that would leave too much to check', async () => {

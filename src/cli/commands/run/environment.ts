@@ -36,7 +36,8 @@ export interface Layer {
 
 export function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]): Layer[] {
   return prefixes.map((prefix, index) => {
-    const entries = (layers[index] ?? []).flatMap(({ key: stored, value }) => {
+    const entries = (layers[index] ?? []).flatMap(({ key: stored, value, isCoordination }) => {
+      if (isCoordination) return []
       const key = stored.toString()
       if (isFolderMarker(key, value) || !belongsTo(key, prefix, prefixes)) return []
       return [[key.slice(prefix.length), value] as const]

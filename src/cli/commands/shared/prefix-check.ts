@@ -15,7 +15,6 @@ import type { Change, ImportFile, StoredEntry } from '../../../transfer/index.js
 import { formatSize } from '../../output/printing.js'
 
 export interface PlannedWrite {
-  /** A key keeps the lease of its `before`. */
   readonly changes: readonly Change[]
   readonly deletedPrefix?: ByteString
   /** The source of the changes, whose lines the problems name. */
@@ -69,9 +68,9 @@ async function settingsAfter(
   const pending = new Map(
     changes.filter(({ key }) => key.startsWith(prefix)).map((change) => [change.key, change]),
   )
-  const apply = ({ key, before, after }: Change): void => {
+  const apply = ({ key, after }: Change): void => {
     pending.delete(key)
-    if (after !== undefined) add({ key, value: after, isLeased: before?.isLeased ?? false })
+    if (after !== undefined) add({ key, value: after, isLeased: false })
   }
   for await (const { entries } of readPrefix(store, prefix)) {
     for (const entry of entries) {

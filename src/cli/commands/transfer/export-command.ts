@@ -119,7 +119,10 @@ async function write(
   let skipped = 0
   try {
     for await (const { entries, revision } of pages) {
-      const wanted = entries.filter(({ key }) => isExported(key, prefix))
+      const wanted = entries.filter(
+        ({ key, isCoordination }) =>
+          isExported(key, prefix) && !(isCoordination && isConfigFormat(format)),
+      )
       keys += wanted.length
       skipped += entries.filter(({ key }) => !isTransferred(key, prefix)).length
       if (writer === undefined) {

@@ -89,10 +89,10 @@ export class ExportContent {
     const format = this.#format
     const layers = prefixes.map((prefix, index) =>
       (stored[index] ?? []).filter(
-        ({ key, value }) =>
+        ({ key, value, isCoordination }) =>
           belongsTo(key, prefix, prefixes) &&
           isExported(key, prefix) &&
-          !(isConfigFormat(format) && isFolderMarker(key, value)),
+          !(isConfigFormat(format) && (isCoordination || isFolderMarker(key, value))),
       ),
     )
     this.#checkPrefixes(layers)

@@ -185,8 +185,8 @@ async function follow(
   }
 }
 
-function storedEntryOf({ key, value, modRevision, isLeased = false }: PrefixEntry): StoredEntry {
-  return { key: toByteString(key), value: toByteString(value), modRevision, isLeased }
+function storedEntryOf({ key, value, isLeased = false, ...rest }: PrefixEntry): StoredEntry {
+  return { ...rest, key: toByteString(key), value: toByteString(value), isLeased }
 }
 
 function report(

@@ -1,8 +1,10 @@
 import { hasCode } from '../../../base/errors/errors.js'
+import { isOlder } from '../../../base/version.js'
 import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
 import type { Command, CommandHeader } from '../../../wire/index.js'
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
+import { leasedSettingsVersion } from '../release.js'
 import type { Steps } from '../steps.js'
 import { requireTxnLimits } from '../writes/txn-limits.js'
 import { countQuotaBytes } from './quota-bytes.js'
@@ -85,7 +87,12 @@ function* requireRoom(
 }
 
 /** The proposer must have validated these edits, under these schemas, on top of these settings. */
-function requireApproval({ stage }: CommandContext, { header }: Command, plan: WritePlan): void {
+function requireApproval(context: CommandContext, { header }: Command, plan: WritePlan): void {
+  const { stage, requiredVersion } = context
+  // The proposer lagged. It looks again, and names the key.
+  if (plan.leasedSetting !== undefined && !isOlder(requiredVersion, leasedSettingsVersion)) {
+    throw new Rejection('schema-conflict')
+  }
   if (plan.schemas.length === 0) return
   const approval = header?.approval
   const holds =

@@ -5,6 +5,7 @@ import {
   toByteString,
 } from '../../../base/encoding/bytes.js'
 import { belongsToClient } from '../../../domain/keys/client-keys.js'
+import { isCoordinationEntry } from '../../../domain/keys/coordination-keys.js'
 import type { PutRequest } from '../../../wire/index.js'
 import { type KeyRange, KeySet } from '../key-set.js'
 import { isOfClient } from '../reads/differences.js'
@@ -22,7 +23,7 @@ import type { Steps } from '../steps.js'
 interface PendingPut {
   readonly key: Buffer
   readonly value: Buffer
-  readonly isLeased: boolean
+  readonly lease: bigint
 }
 
 /** The new value of a setting, or undefined if the key stops being one. */
@@ -49,15 +50,15 @@ export class PendingWrites {
   ): Steps<Buffer | undefined> {
     const { key, ignoreValue, ignoreLease } = request
     let { value } = request
-    let isLeased = (request.lease ?? 0n) !== 0n
+    let lease = request.lease ?? 0n
     yield* this.#pace()
     if (ignoreValue || ignoreLease) {
       const before = this.#current(key, ignoreValue === true)
       if (before === undefined) return undefined
       if (ignoreValue) value = before.value
-      if (ignoreLease) isLeased = before.isLeased
+      if (ignoreLease) lease = before.lease
     }
-    this.#puts.set(toByteString(key), { key, value, isLeased })
+    this.#puts.set(toByteString(key), { key, value, lease })
     return value
   }
 
@@ -83,7 +84,7 @@ export class PendingWrites {
       yield* this.#pace()
       const stored = this.#read(put.key)
       const before = isOfClient(stored) ? undefined : stored?.value
-      const after = belongsToClient(put) ? undefined : put.value
+      const after = put.lease !== 0n || belongsToClient(put) ? undefined : put.value
       const isSame = before && after ? before.equals(after) : before === after
       if (!isSame) edits.push([name, after && toByteString(after)])
       this.#bytesInTurn += put.value.length
@@ -93,6 +94,18 @@ export class PendingWrites {
       yield* this.#addRemovals(edits, range)
     }
     return edits.sort(([left], [right]) => (left < right ? -1 : 1))
+  }
+
+  /** The first of `keys` that would be a leased setting, or a leased key in place of a setting. */
+  *leasedSetting(keys: KeySet): Steps<ByteString | undefined> {
+    for (const [name, put] of this.#puts) {
+      if (put.lease === 0n || !keys.has(name)) continue
+      yield* this.#pace()
+      if (!isCoordinationEntry(put)) return name
+      const stored = this.#read(put.key)
+      if (stored !== undefined && !isOfClient(stored)) return name
+    }
+    return undefined
   }
 
   *#addRemovals(edits: Edit[], { start, end }: KeyRange): Steps<void> {
@@ -121,7 +134,7 @@ export class PendingWrites {
     const version = index.versionAt(record, this.#revision)
     if (version < 0) return undefined
     const value = (needsValue ? this.#read(key)?.value : undefined) ?? emptyBuffer
-    return { key, value, isLeased: factsOf(this.#reader, record, version).lease !== 0n }
+    return { key, value, lease: factsOf(this.#reader, record, version).lease }
   }
 
   #read(key: Buffer): ReturnType<typeof readKey> {

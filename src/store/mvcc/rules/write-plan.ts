@@ -33,6 +33,8 @@ export interface WritePlan {
   readonly digest: Buffer
   /** The bytes that the command adds to each prefix with a byte quota, if more than 0. */
   readonly growth: ReadonlyMap<ByteString, number>
+  /** A setting under a schema that the command would attach to a lease, which is not allowed. */
+  readonly leasedSetting?: ByteString | undefined
 }
 
 type Write = Partial<Pick<RequestOp, 'requestPut'>> & {
@@ -70,7 +72,8 @@ export function* planWrite(
   if (checked.length === 0) return { revision, schemas: [], digest: emptyBuffer, growth }
   const keys = new KeySet(checked.map(({ prefix }) => ({ start: prefix, end: prefixEnd(prefix) })))
   const schemas = yield* bySchema(reader, new RuleIndex(checked), yield* pending.edits(keys))
-  return { revision, schemas, digest: yield* digestOf(reader, schemas), growth }
+  const leasedSetting = yield* pending.leasedSetting(keys)
+  return { revision, schemas, digest: yield* digestOf(reader, schemas), growth, leasedSetting }
 }
 
 /** The operations that the command would run, in order. */

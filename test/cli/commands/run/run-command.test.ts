@@ -333,3 +333,8 @@ test('an altered variable is rejected unless a key replaces it', () => {
   expect(() => environmentOf([{ a: '1' }], options)).toThrow('not valid UTF-8: "http_proxy"')
   expect(environmentOf([{ http_proxy: 'a' }, { HTTP_PROXY: 'b' }], options).http_proxy).toBe('b')
 })
+
+test('a coordination key becomes no variable', () => {
+  const lock = { key: Buffer.from('a/port'), value: Buffer.alloc(0), isCoordination: true }
+  expect(layersOf({ layers: [[lock]] }, ['a/'])).toEqual([{ prefix: 'a/', entries: [] }])
+})

@@ -83,7 +83,7 @@ test('exports a configuration file whole or not at all, also from the past', asy
   expect(await run('export a/ --format env --yaml')).toMatchObject({ code: 2, out: '' })
 })
 
-test('previews, then applies one transaction that keeps leases and unchanged keys', async () => {
+test('previews, then applies one transaction that detaches leases and keeps unchanged keys', async () => {
   const { store, run, put, stored } = await start()
   await store.leaseGrant({ id: 7n, ttl: 100 })
   await put('a/same', '1')
@@ -101,7 +101,7 @@ test('previews, then applies one transaction that keeps leases and unchanged key
     err: '',
   })
   expect(await stored()).toMatchObject([
-    { key: 'a/leased', value: '2', modRevision: 6, isLeased: true },
+    { key: 'a/leased', value: '2', modRevision: 6, isLeased: false },
     { key: 'a/new', modRevision: 6 },
     { key: 'a/same', modRevision: 2 },
     { key: 'b' },
@@ -170,7 +170,7 @@ test('applies a large import in one revision, and keeps the limit of a transacti
   })
   const entries = await stored()
   expect(entries.filter(({ modRevision }) => modRevision === 4)).toHaveLength(10_000)
-  expect(entries[0]).toMatchObject({ key: 'a/K0', value: '', isLeased: true })
+  expect(entries[0]).toMatchObject({ key: 'a/K0', value: '', isLeased: false })
   const keys = Array.from({ length: 20_001 }, (_, n) => Buffer.from(`b${n}`))
   const success = keys
     .slice(0, 129)
@@ -314,7 +314,7 @@ async function startWithLease() {
   return { ...started, schema }
 }
 
-test('pruning, the drift check and a schema leave a leased key alone', async () => {
+test('pruning, the drift check and a schema leave a lock alone', async () => {
   const { run, put, values, schema } = await startWithLease()
   const load = (flags: string, file = 'port: 1') =>
     run(`import - --format yaml --prefix a/ --schema ${schema} ${flags}`, file)
@@ -360,14 +360,32 @@ test('an import neither restores nor deletes a key that was exported with a leas
   expect(Object.keys(await values('b/'))).toEqual(['b/port'])
 })
 
-test('pruning keeps a key that has been leased since its export', async () => {
-  const { run, put, values } = await startWithLease()
+test('an export replaces a leased value of its own keys, and prunes no other leased key', async () => {
+  const { store, run, put, values } = await startWithLease()
   await put('a/address', 'old')
   const { out: file } = await run('export a/')
-  await put('a/address', 'live', 7n)
-  expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(0)
+  for (const key of ['a/address', 'a/leader']) await put(key, 'live', 7n)
+  expect((await run('import - --prune --dry-run --exit-code', file)).code).toBe(3)
   await run('import - --prune', file)
-  expect(await values()).toEqual({ 'a/address': 'live' })
+  expect(await values()).toEqual({ 'a/address': 'old', 'a/leader': 'live' })
+  await store.leaseRevoke({ id: 7n })
+  expect(await values()).toEqual({ 'a/address': 'old' })
+})
+
+test('a leased setting is drift, even with the text of the file, and an import ends it', async () => {
+  const { store, run, put, values } = await startWithLease()
+  const load = (flags: string) => run(`import - --format yaml --prefix a/ ${flags}`, 'port: 1')
+  for (const key of ['a/port', 'a/debug', 'a/leader/7']) await put(key, '1', 7n)
+  expect(await load('--prune --dry-run --exit-code')).toMatchObject({
+    code: 3,
+    out: expect.stringContaining('- a/debug = "1" (leased)\n~ a/port = "1" -> "1" (leased)\n'),
+  })
+  await load('--prune')
+  expect(await values()).toEqual({ 'a/leader/7': '1', 'a/port': '1' })
+  expect((await load('--prune --dry-run --exit-code')).code).toBe(0)
+  expect((await run('export a/ --format env')).out).toBe('PORT=1\n')
+  await store.leaseRevoke({ id: 7n })
+  expect(await values()).toEqual({ 'a/port': '1' })
 })
 
 describe.each([
