@@ -28,10 +28,7 @@ export function isFolder({ fields }: Mapping, typed: boolean): boolean {
 
 /** Converts a whole document to JavaScript values. */
 export function plainValue(root: Tree): unknown {
-  const flattener = new Flattener(true)
-  const json = flattener.json(root, 1, root.line)
-  flattener.rejectAmbiguous()
-  return JSON.parse(json)
+  return JSON.parse(new Flattener(true).json(root, 1, root.line))
 }
 
 /** Checks the limits again, because aliases are expanded here. */
@@ -74,14 +71,13 @@ class Flattener {
 
   /** Names the lines together, so that one edit fixes the file. */
   rejectAmbiguous(): void {
-    if (this.#ambiguousLines.size === 0) return
-    const subject = this.#ambiguousKey === undefined ? 'the file' : quoteKey(this.#ambiguousKey)
+    if (this.#ambiguousKey === undefined) return
     const [line, ...others] = this.#ambiguousLines
     const listed = others.slice(0, maxListedLines).join(', ')
     const more = others.length > maxListedLines ? ', …' : ''
     const also = listed && ` (also at ${others.length > 1 ? 'lines' : 'line'} ${listed}${more})`
     throw new ImportError(
-      `${subject} has an unquoted value such as no, on, 0644, 0x1F, +49 or .5, which may or may not be text; ` +
+      `${quoteKey(this.#ambiguousKey)} has an unquoted value such as no, on, 0644, 0x1F, +49 or .5, which may or may not be text; ` +
         `write true, false or a plain decimal number, or put the text in quotes${also}`,
       line,
     )

@@ -161,7 +161,6 @@ test.each(nestedFormats)('%s exports a stored hash as a string', async (format) 
 })
 
 test('a schema file is not respelled either', async () => {
-  const read = (text: string) => readDocument(Buffer.from(text), 'schema.yaml')
-  await expect(read('type: string\nenum: [+49]')).rejects.toThrow(/^line 2: .*in quotes$/)
-  expect(await read('enum: ["+49", 4521e87, 1e6]')).toEqual({ enum: ['+49', '4521e87', 1e6] })
+  const schema = await readDocument(Buffer.from('enum: [+49, 0x1F, 4521e87, on, 1e6]'), 'a.yaml')
+  expect(schema).toEqual({ enum: ['+49', '0x1F', '4521e87', 'on', 1e6] })
 })
