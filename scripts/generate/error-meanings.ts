@@ -61,6 +61,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'invalid-reason': 'The reason for a write is longer than 1 KiB or is not valid UTF-8.',
   'invalid-topic': 'The topic name or one of its settings is missing or invalid.',
   'invariant-violated': 'An internal consistency check failed, which indicates a bug in metastore.',
+  'rules-left-behind':
+    'Nothing was moved. `metastore mv` prints the commands that also move rules.',
   'force-required':
     'A move would overwrite keys, or a copy would prune most of its destination. Nothing was changed.',
   'key-not-found':

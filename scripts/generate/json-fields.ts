@@ -57,6 +57,7 @@ A client has \`kind\`, \`name\`, \`address\`, \`requests\`, \`timeMs\`, \`receiv
   'auth enable': '`changed`',
   compact: '`changed`, and the `revision` compacted to',
   'schema set': '`prefix`, and the names of the stored `files`',
+  'schema copy': '`prefix`, and the names of the stored `files`',
   'schema get': '`prefix` and `files`, root first, each with its `name` and `schema`',
   'schema list': 'an array of objects with `prefix` and `bytes`',
   'schema remove': '`prefix`',

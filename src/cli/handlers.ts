@@ -57,6 +57,7 @@ const loaders: { readonly [Name in CommandName]: () => Promise<Handler<Name>> } 
   'auth enable': async () => (await import('./commands/admin/auth-command.js')).enableAuth,
   compact: async () => (await import('./commands/admin/compact-command.js')).runCompact,
   'schema set': async () => (await schema()).setSchema,
+  'schema copy': async () => (await schema()).copySchema,
   'schema get': async () => (await schema()).printSchema,
   'schema list': async () => (await schema()).listSchemas,
   'schema remove': async () => (await schema()).removeSchema,

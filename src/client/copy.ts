@@ -73,6 +73,7 @@ const errorCodes: Partial<Record<CopyError['kind'], ErrorCode>> = {
   'needs-force': 'force-required',
   'too-large': 'request-too-large',
   denied: 'permission-denied',
+  'rules-left': 'rules-left-behind',
   conflict: 'revision-mismatch',
 }
 

@@ -33,6 +33,7 @@ import {
   type TxnResponse,
 } from '../wire/index.js'
 import { readPages } from './concurrency/index.js'
+import { getSchema, listRules } from './rules.js'
 import type { RemoteStore } from './transport/remote-store.js'
 
 export type RangeStore = Pick<RemoteStore, 'range'>
@@ -59,6 +60,13 @@ export function transferStoreOf(store: ImportStore, reason?: string): TransferSt
       return { entries: kvs.map(entryOf), revision: header?.revision ?? 0 }
     },
     readAtomicLimits: () => readAtomicLimits(store),
+    readRules: async () =>
+      (await listRules(store)).map(({ prefix, schemaBytes, quota }) => ({
+        prefix: toByteString(prefix),
+        hasSchema: schemaBytes > 0,
+        quota,
+      })),
+    readSchema: async (prefix) => (await getSchema(store, fromByteString(prefix))).files,
     async transact(changes, guards, options) {
       const request = { compare: guards.map(compareOf), success: changes.map(operationOf) }
       return revisionOf(

@@ -4,7 +4,14 @@
  */
 export class CopyError extends Error {
   override readonly name = 'CopyError'
-  readonly kind: 'invalid' | 'no-keys' | 'needs-force' | 'too-large' | 'denied' | 'conflict'
+  readonly kind:
+    | 'invalid'
+    | 'no-keys'
+    | 'needs-force'
+    | 'too-large'
+    | 'denied'
+    | 'conflict'
+    | 'rules-left'
 
   constructor(kind: CopyError['kind'], message: string, options?: { cause: unknown }) {
     super(message, options)

@@ -6,6 +6,7 @@ import { type PairContents, type PairRequest, readPair } from './copy-reading.js
 import type { FileEntry } from './file-entry.js'
 import { type Change, planImport } from './import-plan.js'
 import { emptyLevelProblem, widePrefixProblem } from './keys/prefix-rule.js'
+import { type LeftRule, rulesOfMove } from './move-rules.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import type { TransferStore } from './transfer-store.js'
 import { quoteKey } from './utf8.js'
@@ -28,6 +29,8 @@ export interface CopyPlan extends PairContents {
   /** The keys on either side that are left to their clients, in key order. */
   readonly skipped: readonly ByteString[]
   readonly warnings: readonly string[]
+  /** The rules that a move would leave on the old name, which prevent it. */
+  readonly leftRules: readonly LeftRule[]
   /** Says why the plan must be forced, if it must. */
   readonly risk: string | undefined
 }
@@ -71,7 +74,12 @@ export async function planCopy(store: TransferStore, request: CopyRequest): Prom
       warnings.push(`the move leaves ${keys} in place, because the new name belongs to a client`)
     }
   }
-  return { ...contents, mode, changes, unchanged: imported.unchanged, skipped, warnings, risk }
+  const stored = mode === 'move' && !isKey ? await store.readRules() : []
+  const movedKeys = Array.from(settings.values(), ({ key }) => key)
+  const { left: leftRules, warnings: leaving } = rulesOfMove(stored, contents, movedKeys)
+  warnings.push(...leaving)
+  const { unchanged } = imported
+  return { ...contents, mode, changes, unchanged, skipped, warnings, leftRules, risk }
 }
 
 interface Settings {

@@ -1,6 +1,7 @@
 // Resolves and reads the two sides of a comparison, copy or move.
 
 import { prefixEnd } from '../base/encoding/byte-string.js'
+import { belongsToClient } from '../domain/keys/client-keys.js'
 import { reservedPrefix } from '../domain/keys/reserved-prefix.js'
 import { CopyError } from './copy-error.js'
 import { importLimits } from './file-entry.js'
@@ -40,6 +41,8 @@ export interface PairContents extends Pair {
   /** The selected entries, including those that belong to clients. */
   readonly sources: Side
   readonly destinations: Side
+  /** The source's settings that are not selected. */
+  readonly unselectedKeys: readonly ByteString[]
   /** Selected or not. */
   readonly destinationKeys: readonly ByteString[]
   readonly revision: number
@@ -200,6 +203,9 @@ function select(pair: Pair, { sources, destinations, revision }: Sides): PairCon
     ...pair,
     sources: new Map([...sources].filter(isSelected)),
     destinations: new Map([...destinations].filter(isSelected)),
+    unselectedKeys: [...sources]
+      .filter((each) => !isSelected(each) && !belongsToClient(each[1]))
+      .map(([, { key }]) => key),
     destinationKeys: Array.from(destinations.values(), ({ key }) => key),
     revision,
   }

@@ -13,6 +13,7 @@ import {
   transactionBytes,
 } from './import-plan.js'
 import { guardBytes, guardOf, maxGuardedAttempts } from './import-writing.js'
+import { RulesLeftError } from './move-rules.js'
 import type { ByteString } from './stored-entry.js'
 import type { Guard, TransferStore } from './transfer-store.js'
 import { quoteKey } from './utf8.js'
@@ -29,7 +30,7 @@ export interface PreparedCopy {
 
 /**
  * Writes nothing, so that a preview can call it.
- * @throws CopyError `needs-force`, or `too-large` if one revision cannot hold the plan or its undo
+ * @throws CopyError `needs-force`, `rules-left`, or `too-large` if one revision cannot hold the plan or its undo
  */
 export async function prepareCopy(
   store: TransferStore,
@@ -39,6 +40,7 @@ export async function prepareCopy(
   const atomicLimits = await store.readAtomicLimits()
   checkSize(plan, atomicLimits)
   if (plan.risk !== undefined && !force) throw new CopyError('needs-force', plan.risk)
+  if (plan.leftRules.length > 0) throw new RulesLeftError(plan.leftRules)
   return { canUndo: atomicLimits !== undefined, write: () => write(store, plan, atomicLimits) }
 }
 

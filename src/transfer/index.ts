@@ -40,6 +40,8 @@ export {
   prepareAtomicWrite,
   WriteConflict,
 } from './import-writing.js'
+export { RulesLeftError } from './move-rules.js'
+export { withSchemaTypes } from './schema-types.js'
 export { type ByteString, isExported, isTransferred, type StoredEntry } from './stored-entry.js'
 export { readTopics } from './topic-reading.js'
 export type {
@@ -47,6 +49,7 @@ export type {
   Guard,
   KeyRead,
   StoredPage,
+  StoredRule,
   TransferStore,
 } from './transfer-store.js'
 export {

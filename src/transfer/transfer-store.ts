@@ -1,3 +1,4 @@
+import type { SchemaBundle } from '../domain/rules/schema-checker.js'
 import type { Change, TransactionLimits } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 
@@ -21,6 +22,13 @@ export interface KeyRead {
   readonly rangeEnd?: ByteString
 }
 
+export interface StoredRule {
+  readonly prefix: ByteString
+  readonly hasSchema: boolean
+  /** 0 means unlimited. */
+  readonly quota: { readonly bytes: number; readonly writesPerSecond: number } | undefined
+}
+
 /** After any failure but `unknown` and `no-space`, the request has changed nothing. */
 export type FailureKind = 'denied' | 'too-large' | 'rejected' | 'no-space' | 'unknown'
 
@@ -35,6 +43,9 @@ export interface TransferStore {
   read(reads: readonly KeyRead[], revision?: number): Promise<StoredPage>
   /** The limits of `Keys.Import`. Undefined if the server does not offer it, as with etcd. */
   readAtomicLimits(): Promise<TransactionLimits | undefined>
+  /** The rules of the prefixes that the caller may read. etcd has none. */
+  readRules(): Promise<readonly StoredRule[]>
+  readSchema(prefix: ByteString): Promise<SchemaBundle['files']>
   /** Sends a transaction with only these guards. A probe cannot succeed, so it may be retried. */
   transact(
     changes: readonly Change[],

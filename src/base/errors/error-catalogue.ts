@@ -207,6 +207,7 @@ export const errorCatalogue = {
   'server-failed': row('Unknown', 'unrecognized server error'),
   'revision-mismatch': row('FailedPrecondition', 'key was modified concurrently'),
   'force-required': row('FailedPrecondition', 'the change would overwrite or delete other keys'),
+  'rules-left-behind': row('FailedPrecondition', 'a schema or quota would stay on the old name'),
   'value-unreadable': row('DataLoss', 'value cannot be decoded'),
 } as const satisfies Record<string, CatalogueRow>
 

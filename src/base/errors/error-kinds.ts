@@ -146,6 +146,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'server-failed': 'final',
   'revision-mismatch': 'final',
   'force-required': 'final',
+  'rules-left-behind': 'final',
   'value-unreadable': 'final',
 }
 

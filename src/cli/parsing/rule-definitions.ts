@@ -30,6 +30,12 @@ const schema = {
       flags: [allFlag, ...changeFlags],
     },
     {
+      name: 'copy',
+      summary: "Store one prefix's schema for another prefix too",
+      operands: [['<source>', 'Prefix that has the schema', 'not-empty'], prefix],
+      flags: [allFlag, ...changeFlags],
+    },
+    {
       name: 'get',
       summary: "Print a prefix's schema",
       details: 'Prints the root file as JSON. --json also prints the files that it refers to.',

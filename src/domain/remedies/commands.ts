@@ -76,6 +76,15 @@ export const commandRemedies = {
     commands: () => ['--force'],
     text: ([force]) => `choose other names, or add ${force} to move anyway`,
   }),
+  'move-with-rules': destructive<'steps'>({
+    commands: ({ steps }) => [steps],
+    text: ([steps]) =>
+      [
+        'The new name keeps any schema or quota that it already has.',
+        'To move the rules with the keys, run this (with authentication, as root):',
+        `  ${steps}`,
+      ].join('\n'),
+  }),
   'force-pruning-copy': destructive({
     commands: () => ['--force'],
     text: ([force]) => `check the source and the destination, or add ${force} to prune anyway`,

@@ -1,4 +1,10 @@
-import { type CopyPlan, type CopyRequest, planCopy, prepareCopy } from '../../transfer/index.js'
+import {
+  type CopyPlan,
+  type CopyRequest,
+  planCopy,
+  prepareCopy,
+  RulesLeftError,
+} from '../../transfer/index.js'
 import type { Bytes } from '../base/bytes.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
@@ -20,7 +26,10 @@ export async function previewCopy(
   if (request === undefined) return undefined
   const store = transferStoreOf(server, signal)
   const plan = await planCopy(store, request)
-  await prepareCopy(store, plan, { force: true })
+  await prepareCopy(store, plan, { force: true }).catch((error: unknown) => {
+    if (!(error instanceof RulesLeftError)) throw error
+    throw new Error(`${error.message}; metastore mv prints the commands that also move rules`)
+  })
   const changes = plan.changes
     .map((change) => ({
       ...change,

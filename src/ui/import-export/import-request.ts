@@ -16,6 +16,7 @@ import {
   readImportFile,
   readTopics,
   WriteConflict,
+  withSchemaTypes,
 } from '../../transfer/index.js'
 import { type Bytes, excerpt } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
@@ -68,8 +69,9 @@ export async function previewImport(
       throw new Error('the file has changed or cannot be read; choose it again')
     })
   const options = { name: file.name, format, document, prefix }
-  const parsed = await readImportFile(new Uint8Array(content), options).catch(withHint)
+  const read = await readImportFile(new Uint8Array(content), options).catch(withHint)
   const store = transferStoreOf(server, signal)
+  const parsed = await withSchemaTypes(store, read)
   const scope = prune ? pruningPrefix(parsed) : undefined
   const { entries, revision } = await readCurrent(store, parsed, { prefix: scope, limits })
   const plan = await readTopics(store, parsed.entries)

@@ -9,6 +9,7 @@ import {
   type KeyRead,
   type StoredEntry,
   type StoredPage,
+  type StoredRule,
   type TransactionLimits,
   type TransferStore,
 } from '../../transfer/index.js'
@@ -31,6 +32,18 @@ interface TxnResponse {
   readonly responses?: readonly { readonly response_range: RangeResponse }[]
 }
 
+interface SchemaResponse {
+  readonly schema: { readonly files: readonly { readonly name: string; readonly json: string }[] }
+}
+
+interface RulesResponse {
+  readonly rules?: readonly {
+    readonly prefix: string
+    readonly schema_bytes?: string
+    readonly quota?: { readonly bytes?: string; readonly writes_per_second?: string }
+  }[]
+}
+
 /** @param signal Cancels only reads, so that the outcome of a write is known. */
 export function transferStoreOf(server: Server, signal?: AbortSignal): TransferStore {
   const write = async (path: string, request: object) => {
@@ -46,6 +59,12 @@ export function transferStoreOf(server: Server, signal?: AbortSignal): TransferS
       return { entries: kvs.map(entryOf), revision: Number(header.revision) }
     },
     readAtomicLimits: () => readAtomicLimits(server, signal),
+    readRules: () => readRules(server, signal),
+    async readSchema(prefix) {
+      const request = { prefix: toBase64(prefix) }
+      const path = 'metastore/rules/schema'
+      return (await server.call<SchemaResponse>(path, request, signal)).schema.files
+    },
     transact: (changes, guards) =>
       write('kv/txn', { compare: guards.map(compareOf), success: changes.map(operationOf) }),
     import: (changes, guards, options) =>
@@ -107,6 +126,18 @@ async function readAtomicLimits(
     signal,
   )
   return { maxOperations: Number(limits.max_operations), maxBytes: Number(limits.max_bytes) }
+}
+
+async function readRules(server: Server, signal: AbortSignal | undefined): Promise<StoredRule[]> {
+  const { rules = [] } = await server.call<RulesResponse>('metastore/rules/list', {}, signal)
+  return rules.map(({ prefix, schema_bytes, quota }) => ({
+    prefix: fromBase64(prefix),
+    hasSchema: Number(schema_bytes ?? 0) > 0,
+    quota: quota && {
+      bytes: Number(quota.bytes ?? 0),
+      writesPerSecond: Number(quota.writes_per_second ?? 0),
+    },
+  }))
 }
 
 function readOf({ key, rangeEnd }: KeyRead, revision: number | undefined): object {

@@ -92,6 +92,7 @@ const previews = [
   ['auth enable', 'enable authentication'],
   ['compact 3', 'would delete the history before revision 3'],
   ['schema set a/ ~/any.json', 'would set the schema of "a/"'],
+  ['schema copy r/ a/', 'would set the schema of "a/"'],
   ['schema remove r/', 'would remove the schema of "r/"'],
   ['quota set a/ --writes 1/s', 'would set the quota of "a/" to unlimited bytes and 1 write per'],
   ['quota remove r/', 'would remove the quota of "r/"'],

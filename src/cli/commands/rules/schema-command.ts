@@ -79,6 +79,32 @@ function mismatchError(prefix: string, violations: readonly string[]): Metastore
   return new MetastoreError('schema-violation', [heading, ...violations].join('\n  '))
 }
 
+/** Runs `metastore schema copy`. */
+export function copySchema(
+  command: Subcommand<'schema copy'>,
+  process: CommandProcess,
+): Promise<void> {
+  const [source = '', name = ''] = command.operands.map(folderOf)
+  if (!name.endsWith('/')) {
+    throw configurationError(`schema copy: the prefix ${quote(name)} must end with "/"`)
+  }
+  rejectUnsetLevel(command, name)
+  const reason = reasonOf(command)
+  const subject = `the schema of ${quote(name)}`
+  return withStore(command, process, async (store) => {
+    const schema = await getSchema(store, Buffer.from(source))
+    const fields = { prefix: name, files: schema.files.map((file) => file.name) }
+    if (command.flags['dry-run']) {
+      await checkStoredSettings(store, name, schema)
+      return printPreview({ action: `set ${subject}`, fields }, command, process)
+    }
+    await changeRule(store, { prefix: Buffer.from(name), setSchema: schema }, { reason }).catch(
+      (error) => listViolations(error, name),
+    )
+    return printResult([`Set ${subject}`], fields, command, process)
+  })
+}
+
 /** Runs `metastore schema get`. */
 export function printSchema(
   command: Subcommand<'schema get'>,

@@ -6,10 +6,12 @@ import {
   type CopyRequest,
   planCopy,
   prepareCopy,
+  RulesLeftError,
   type TransferStore,
 } from '../../../transfer/index.js'
 import { describeKey } from '../../output/diff-printing.js'
 import { printedCommand } from '../../output/printed-command.js'
+import { printLine, printProblem } from '../../output/printing.js'
 import { reasonOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
@@ -17,6 +19,7 @@ import { Preview } from '../history/preview.js'
 import { withStore } from '../shared/client-flags.js'
 import { confirm } from '../shared/prompts.js'
 import { explainRuleRejection } from '../shared/rule-rejection.js'
+import { adviseMovingRules } from './move-commands.js'
 import { explainPairError, pairRequestOf } from './pair-flags.js'
 
 type CopyCommand = Subcommand<'cp' | 'mv'>
@@ -27,7 +30,7 @@ const words = {
 }
 
 /** Runs `metastore cp` and `metastore mv`. */
-export function runCopy(command: CopyCommand, process: CommandProcess): Promise<void> {
+export function runCopy(command: CopyCommand, process: CommandProcess): Promise<number> {
   const { name, flags } = command
   const { ask, done, ifEmpty } = words[name]
   const request = { ...pairRequestOf(command), mode: modeOf(command) }
@@ -36,7 +39,15 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
   return withStore(command, process, async (remote) => {
     const store = transferStoreOf(remote, reason)
     const plan = await planCopy(store, request)
-    const { write, canUndo } = await prepareCopy(store, plan, flags)
+    const prepared = await prepareCopy(store, plan, flags).catch((error: unknown) => {
+      if (!(error instanceof RulesLeftError)) throw error
+      printProblem(process.stderr, `${name}: ${error.message}; nothing was changed`)
+      // Without the prefix of a problem, so that the lines can be pasted.
+      for (const line of adviseMovingRules(command, plan).split('\n'))
+        printLine(process.stderr, line)
+    })
+    if (prepared === undefined) return 1
+    const { write, canUndo } = prepared
     await preview.useSchemasOf(remote)
     await preview.add(plan.changes)
     for (const key of plan.skipped) await preview.skip(key)
@@ -44,7 +55,7 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
     const destination = describeKey(plan.destination)
     const subject = { source, destination, unchanged: plan.unchanged }
     const warnings = plan.warnings.map((warning) => `warning: ${warning}`)
-    if (!(await preview.summarize({ subject, ifEmpty, warnings }))) return
+    if (!(await preview.summarize({ subject, ifEmpty, warnings }))) return 0
     if (!flags.yes) await confirm(name, `${ask} ${source} to ${destination}?`, process)
     const revision = await write()
       .catch(explainRuleRejection)
@@ -53,10 +64,10 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
       })
     const summary = `${done} ${source} to ${destination} (new revision ${revision})`
     const outcome = { ...preview.count.toJSON(), revision }
-    if (!canUndo) return preview.finish(summary, outcome)
-    await preview.print(summary)
+    if (canUndo) await preview.print(summary)
     const undo = printedCommand('undo', [String(revision)], [], flags.endpoints[0])
-    await preview.finish(`To undo: ${undo}`, outcome)
+    await preview.finish(canUndo ? `To undo: ${undo}` : summary, outcome)
+    return 0
   }).catch((error: unknown) => {
     throw explainPairError(command, error, {
       'needs-force': name === 'mv' ? advise('force-move') : advise('force-pruning-copy'),

@@ -6,6 +6,7 @@ import type { RemoteStore } from '../../../client/index.js'
 import { type RangeStore, readPrefix, transferStoreOf } from '../../../client/stored-entries.js'
 import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
 import { advise } from '../../../domain/remedies/advise.js'
+import { documentsOf } from '../../../schema/compiled-documents.js'
 import { schemaProblems } from '../../../schema/schema-check.js'
 import {
   concernsImport,
@@ -30,6 +31,7 @@ import {
   type StoredEntry,
   type TransactionLimits,
   type TransferStore,
+  withSchemaTypes,
 } from '../../../transfer/index.js'
 import { emptyLevelProblem } from '../../../transfer/keys/prefix-rule.js'
 import {
@@ -69,7 +71,10 @@ export async function runImport(
   try {
     const file = await run.readFile()
     const schema = await run.readSchema()
-    return await withStore(command, process, (store) => run.load(file, schema, store))
+    return await withStore(command, process, async (store) => {
+      const local = schema && { prefix: file.prefix ?? '', documents: documentsOf(schema) }
+      return run.load(await withSchemaTypes(transferStoreOf(store), file, local), schema, store)
+    })
   } catch (error) {
     if (error instanceof ImportError) {
       throw new Error(`${run.source}: ${error.message}${error.option ? hints[error.option] : ''}`)
@@ -176,10 +181,10 @@ class ImportRun {
     const kept = schema ? keptEntries(current, plan) : []
     if (schema) {
       const entries = [...kept, ...importedEntries(file, plan)]
-      rejectProblems(file, 'the schema', schemaProblems(schema, file.prefix ?? '', entries))
+      rejectProblems('the schema', schemaProblems(schema, file.prefix ?? '', entries))
     }
     const mismatch = await findMismatch(store, { changes: plan.changes, file })
-    if (mismatch) rejectProblems(file, mismatch.name, mismatch.problems)
+    if (mismatch) rejectProblems(mismatch.name, mismatch.problems)
     const { changes } = plan
     const warnings = await importWarnings(changes, {
       prefix: file.prefix,
@@ -314,13 +319,9 @@ async function readBytes(input: AsyncIterable<string | Buffer>, limit: number): 
   return Buffer.concat(chunks)
 }
 
-function rejectProblems(file: ImportFile, schemaName: string, problems: readonly string[]): void {
+function rejectProblems(schemaName: string, problems: readonly string[]): void {
   if (problems.length === 0) return
   const lines = [`the result would not match ${schemaName}`, ...problems]
-  const isUntyped = file.entries.some(({ comparedBy }) => comparedBy === 'text')
-  if (isUntyped && problems.some((text) => /^line .* must be string$/.test(text))) {
-    lines.push('the file has no types, so 123 is a number; add --typed to store only strings')
-  }
   throw new ImportError([...lines, 'nothing was imported'].join('\n'))
 }
 

@@ -1,9 +1,12 @@
+import { writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { applyImport } from '../../../../src/cli/commands/transfer/apply-import.js'
 import { connectStore } from '../../../../src/client/index.js'
 import { planImport, readImportFile } from '../../../../src/transfer/index.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
+import { temporaryFolder } from '../../../support/temporary-folder.js'
 
 const schema = {
   required: ['name'],
@@ -18,7 +21,8 @@ async function start(options = {}) {
   const env = { ETCDCTL_ENDPOINTS: server.endpoints.join() }
   const run = (flags: string, input: string) =>
     runLine(`import - --format yaml ${flags}`, env, input)
-  return { client: server.client, endpoints: server.endpoints, run }
+  const cli = (line: string, input?: string) => runLine(line, env, input)
+  return { client: server.client, endpoints: server.endpoints, run, cli }
 }
 
 test('an import and its dry run check the stored schema, and name the lines', async () => {
@@ -75,4 +79,52 @@ test('says what was written before a batch was rejected', async () => {
     /is required when "p\/b" is set .*\n1 of 3 changes were applied; import the rest in smaller files/,
   )
   expect(await client.list('p/')).toMatchObject([{ key: 'p/a' }])
+})
+
+test.each(['stored', 'local'])('a %s schema gives a .env file its types', async (kind) => {
+  const properties = { ZIP: { type: 'string' }, PORT: { type: 'integer' } }
+  await using folder = await temporaryFolder()
+  const path = `${folder.path}/s.json`
+  writeFileSync(path, JSON.stringify({ properties }))
+  const { client, cli } = await start(
+    kind === 'stored' ? { schemas: { 'p/': { properties } } } : {},
+  )
+  const line = `import - --format env --prefix p/${kind === 'local' ? ` --schema ${path}` : ''}`
+  const file = 'PORT=8080\nZIP=10115\n'
+  expect(await cli(`${line} --dry-run --exit-code`, file)).toMatchObject({ code: 3 })
+  expect(await cli(line, file)).toMatchObject({ code: 0 })
+  expect((await client.list('p/')).map(({ value }) => value)).toEqual(['8080', '"10115"'])
+  expect((await cli('export --prefix p/ --format env')).out).toBe(file)
+  expect(await cli(`${line} --dry-run --exit-code`, file)).toMatchObject({ code: 0 })
+})
+
+test('mv leaves no rule behind, and its commands move them', async () => {
+  const { client, cli } = await start()
+  await cli('quota set app/ --bytes 5MB --writes 200/s')
+  await cli('quota set app/empty- --writes 9/s --force')
+  await cli('quota set new/empty- --writes 7/s --force')
+  await client.put('app/shop/discount', '5')
+  for (const flags of ['--dry-run', '--force']) {
+    expect((await cli(`mv app new --yes ${flags}`)).err).toContain('would stay behind')
+  }
+  await expect(client.move('app', 'new')).rejects.toMatchObject({ code: 'rules-left-behind' })
+  expect((await cli('mv app/shop/ shop_ --yes')).err).toContain('choose such a name')
+  const partial = await cli('mv app/shop/ other/ --only discount --dry-run')
+  expect(partial.code).toBe(0)
+  expect(partial.out + partial.err).toContain('leave the schema of "app/shop/"')
+  const { code, err } = await cli('mv app new --yes')
+  expect(code).toBe(1)
+  const [steps] = remedyIn(err.replaceAll('&&\n', '&&'), 'move-with-rules').commands
+  for (const step of steps.split(/ && +/)) {
+    expect(await cli(step.replace('metastore ', '')), step).toMatchObject({ code: 0 })
+  }
+  expect(await client.list('app/')).toEqual([])
+  await expect(client.put('new/shop/discount', '500')).rejects.toThrow('must be <= 50')
+  expect(JSON.parse((await cli('schema list --json')).out)).toMatchObject([{ prefix: 'new/shop/' }])
+  expect(JSON.parse((await cli('quota list --json')).out)).toMatchObject([
+    { prefix: 'new/', bytes: 5_000_000, writesPerSecond: 200 },
+    { prefix: 'new/empty-', writesPerSecond: 7 },
+  ])
+  await client.put('new/a/b', '1')
+  expect(await cli('mv new/a/ new/b/ --yes')).toMatchObject({ code: 0 })
 })
