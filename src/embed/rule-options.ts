@@ -5,7 +5,6 @@ import { quote } from '../base/encoding/quoting.js'
 import { isTemporary } from '../base/errors/error-kinds.js'
 import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
 import { sleep } from '../base/time/timers.js'
-import { keywordProblems } from '../schema/keyword-problems.js'
 import type { StoreRules } from '../store/index.js'
 import { emptyLevelProblem, folderOf } from '../transfer/keys/prefix-rule.js'
 import type { ChangeRuleRequest } from '../wire/index.js'
@@ -149,10 +148,7 @@ function jsonOf(schema: unknown, option: string): string {
   }
   try {
     if (typeof schema !== 'object' && typeof schema !== 'boolean') throw new Error(notJson)
-    const json = JSON.stringify(schema, rejectCode)
-    const problems = keywordProblems([JSON.parse(json)])
-    if (problems.length > 0) throw new Error(problems.join('; '))
-    return json
+    return JSON.stringify(schema, rejectCode)
   } catch (error) {
     throw configurationError(`${option}: ${messageOf(error)}`)
   }

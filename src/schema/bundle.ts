@@ -13,7 +13,11 @@ const folder = new URL('bundle:/schema/')
  */
 export async function compileBundle(
   { files }: SchemaBundle,
-  { name = files[0]?.name ?? '', reserve }: Partial<Pick<SchemaSource, 'name' | 'reserve'>> = {},
+  {
+    name = files[0]?.name ?? '',
+    reserve,
+    isNew,
+  }: Partial<Pick<SchemaSource, 'name' | 'reserve' | 'isNew'>> = {},
 ): Promise<ValidateFunction> {
   const rootPath = (files[0]?.name ?? '').split('/').map(encodeURIComponent).join('/')
   const read = async ({ pathname }: URL): Promise<unknown> => {
@@ -28,7 +32,7 @@ export async function compileBundle(
   }
   try {
     const root = new URL(`./${rootPath}`, folder)
-    return await compileSchema({ name, root, read, reserve, warn() {} })
+    return await compileSchema({ name, root, read, reserve, isNew, warn() {} })
   } catch (error) {
     throw new Error(messageOf(error).replaceAll(folder.href, ''), { cause: error })
   }

@@ -10,6 +10,8 @@ import { excerpt, quote } from '../base/encoding/quoting.js'
 import { messageOf } from '../base/errors/errors.js'
 import { isError } from '../base/runtime/realm.js'
 import type { SchemaDocument } from '../domain/rules/schema-documents.js'
+import { admit, draftOf } from './admission/admit.js'
+import type { CompiledFile } from './admission/schema-graph.js'
 import { withDocuments } from './compiled-documents.js'
 import { ErrorList, useErrorList } from './error-list.js'
 import { multipleOf } from './multiple-of.js'
@@ -33,6 +35,17 @@ const validators = {
   'draft-04': Ajv4,
 }
 
+type Draft = keyof typeof validators
+
+/** The other strict options are rules of style, which reject schemas that are enforced. */
+const strictOptions: Options = {
+  strict: false,
+  strictSchema: true,
+  meta: false,
+  validateSchema: false,
+  logger: false,
+}
+
 export interface SchemaSource {
   /** Starts each message. */
   readonly name: string
@@ -40,6 +53,8 @@ export interface SchemaSource {
   /** Returns the parsed document at a location that has the protocol of `root`, and no host. */
   read(location: URL): Promise<unknown>
   warn(message: string): void
+  /** Rejects a schema that would not be enforced as written. Off for one that is already stored. */
+  readonly isNew?: boolean | undefined
   /** Announces a large allocation, and throws to prevent it. */
   readonly reserve?: ((bytes: number) => void) | undefined
 }
@@ -50,7 +65,7 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   const files = new SchemaFiles(source)
   const warnings = new Set<string>()
   const options: Options = {
-    // Editors and generators add keywords of their own, which the specification allows.
+    // A stored schema may have unknown keywords. `admit` is strict with a new one.
     strict: false,
     allErrors: true,
     // Errors point to their schemas, from which messages take their conditions.
@@ -70,14 +85,14 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   }
   try {
     const { $schema, ...schema } = await files.read(root)
-    const ajv = validatorFor($schema, schema, options)
-    formats.default(ajv)
-    ajv.removeKeyword('multipleOf').addKeyword(multipleOf)
-    // Ajv rejects draft 4's "id" in later drafts, where it is merely unknown.
-    if (ajv.opts.schemaId !== 'id') ajv.removeKeyword('id')
-    const validate = await ajv.compileAsync(files.root(schema, ajv.opts.schemaId))
+    const { ajv, draft } = validatorFor($schema, schema, options)
+    const validate = await extend(ajv).compileAsync(files.root(schema, $schema, ajv.opts.schemaId))
     // Finds a cycle at the top level before any keys are read.
     validate({})
+    if (source.isNew) {
+      const strict = extend(new validators[draft](strictOptions))
+      admit({ documents: files.compiled, draft, strict })
+    }
     for (const warning of warnings) source.warn(`schema ${excerpt(name)}: ${warning}`)
     const guarded = new Proxy(validate, {
       apply(_target, _this, [data]) {
@@ -92,6 +107,13 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   } catch (error) {
     throw schemaFailure(name, error)
   }
+}
+
+function extend(ajv: Ajv): Ajv {
+  formats.default(ajv)
+  ajv.removeKeyword('multipleOf').addKeyword(multipleOf)
+  // Ajv rejects draft 4's "id" in later drafts, where it is merely unknown.
+  return ajv.opts.schemaId === 'id' ? ajv : ajv.removeKeyword('id')
 }
 
 /** Ajv does not detect cycles, and follows them until the stack overflows. */
@@ -112,15 +134,22 @@ function exceedsSafeDepth(data: unknown): boolean {
 }
 
 /** Selects the declared draft, or else the latest one in which the schema is valid. */
-function validatorFor(declared: unknown, schema: AnySchemaObject, options: Options): Ajv {
-  const draft = String(declared ?? '').replace(/^https?:\/\/json-schema\.org\/|\/?schema#?$/g, '')
+function validatorFor(
+  declared: unknown,
+  schema: AnySchemaObject,
+  options: Options,
+): { ajv: Ajv; draft: Draft } {
+  const draft = draftOf(declared)
   const candidates = Object.entries(validators).filter(([name]) => draft === '' || name === draft)
   let problem: string | undefined
-  for (const [, Validator] of candidates) {
+  for (const [name, Validator] of candidates) {
     const ajv = Object.assign(new Validator(options), { ErrorList })
-    if (ajv.validateSchema(schema)) return ajv
+    if (ajv.validateSchema(schema)) return { ajv, draft: name as Draft }
     const first = ErrorList.from(ajv.errors ?? []).violations.slice(0, 1)
-    problem ??= `invalid JSON Schema: ${ajv.errorsText(first, { dataVar: '#' })}`
+    const remedy = first[0]?.instancePath.endsWith('/required')
+      ? '; list the required names beside "properties", as in "required": ["port"]'
+      : ''
+    problem ??= `invalid JSON Schema: ${ajv.errorsText(first, { dataVar: '#' })}${remedy}`
   }
   throw new Error(
     problem ?? `unsupported $schema ${quote(String(declared))}; use a draft from 4 to 2020-12`,
@@ -131,6 +160,8 @@ function validatorFor(declared: unknown, schema: AnySchemaObject, options: Optio
 class SchemaFiles {
   /** As Ajv gets them, root first. */
   readonly documents: SchemaDocument[] = []
+  /** The same with their names and `$schema`. */
+  readonly compiled: CompiledFile[] = []
   readonly #source: SchemaSource
   /** Each file's URI, which its `$id` may have moved to a web server, by decoded path. */
   readonly #known = new Map<string, { readonly location: URL; readonly id: URL }>()
@@ -153,9 +184,12 @@ class SchemaFiles {
     return { ...schema, $async: false }
   }
 
-  root(schema: AnySchemaObject, idKeyword: string): AnySchemaObject {
+  root(schema: AnySchemaObject, $schema: unknown, idKeyword: string): AnySchemaObject {
     this.#idKeyword = idKeyword
-    return this.#identified(schema, this.#source.root, this.#source.root.href)
+    const { root } = this.#source
+    const identified = this.#identified(schema, root, root.href)
+    this.compiled.push({ file: '', uri: root.href, schema: { ...identified, $schema } })
+    return identified
   }
 
   async referenced(uri: string): Promise<AnySchemaObject> {
@@ -168,8 +202,12 @@ class SchemaFiles {
             : 'schemas are never downloaded; refer to a local copy',
         )
       }
-      const { $schema: _, ...schema } = await this.read(location)
-      return this.#identified(schema, location, uri)
+      const { $schema, ...schema } = await this.read(location)
+      const identified = this.#identified(schema, location, uri)
+      const folder = posix.dirname(this.#source.root.pathname)
+      const file = decodeURIComponent(posix.relative(folder, location.pathname))
+      this.compiled.push({ file, uri: new URL(uri).href, schema: { ...identified, $schema } })
+      return identified
     } catch (error) {
       throw new Error(`$ref ${excerpt(uri)}: ${messageOf(error)}`, { cause: error })
     }

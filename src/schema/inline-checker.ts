@@ -15,6 +15,7 @@ import { findViolations } from './schema-check.js'
 import type { SettingsTree } from './settings-tree.js'
 
 const maxCompiled = 32
+const maxRuleProblems = 3
 
 type Request = SchemaCheck | SchemaRecheck
 
@@ -25,10 +26,10 @@ export function inlineChecker(room: HeapRoom = unlimitedRoom): SchemaChecker {
   const kept = new KeptSettings(room)
   let isClosed = false
 
-  async function validatorOf({ schema, schemaDigest }: Request): Promise<ValidateFunction> {
+  async function validatorOf({ schema, schemaDigest, isNew }: Request): Promise<ValidateFunction> {
     const validate =
-      compiled.get(schemaDigest) ??
-      (await compileBundle(schema, { reserve: room.reserve }).catch(rejectRule))
+      (isNew ? undefined : compiled.get(schemaDigest)) ??
+      (await compileBundle(schema, { reserve: room.reserve, isNew }).catch(rejectRule))
     compiled.delete(schemaDigest)
     compiled.set(schemaDigest, validate)
     const [oldest = ''] = compiled.keys()
@@ -73,7 +74,8 @@ function verdictOf(validate: ValidateFunction, tree: SettingsTree): SchemaVerdic
 }
 
 function rejectRule(error: unknown): never {
-  throw new MetastoreError('invalid-rule', `invalid rule: ${printable(messageOf(error))}`)
+  const problems = messageOf(error).split('\n  ', maxRuleProblems).map(printable)
+  throw new MetastoreError('invalid-rule', `invalid rule: ${problems.join('; ')}`)
 }
 
 function printable(message: string): string {

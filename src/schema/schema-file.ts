@@ -12,7 +12,6 @@ import type { SchemaBundle } from '../domain/rules/schema-checker.js'
 import { readDocument } from '../transfer/index.js'
 import { compileBundle } from './bundle.js'
 import { compileSchema } from './compile.js'
-import { keywordProblems } from './keyword-problems.js'
 
 type Warn = (message: string) => void
 /** Returns a file's content, and may stop once it exceeds `limit` bytes. */
@@ -22,25 +21,18 @@ const maxFileBytes = 16 * 1024 ** 2
 
 const readFromDisk: ReadFile = (path, limit) => buffer(createReadStream(path, { end: limit }))
 
-/**
- * Warns of misspelled keywords.
- * @throws an error that names the file
- */
+/** @throws an error that names the file, also for a rule that would not be enforced */
 export async function compileSchemaFile(
   path: string,
   warn: Warn,
   readFile: ReadFile = readFromDisk,
 ): Promise<ValidateFunction> {
-  const { validate, documents } = await compileFile(path, warn, readFile)
-  for (const problem of keywordProblems([...documents.values()])) {
-    warn(`schema ${excerpt(path)}: ${problem}`)
-  }
-  return validate
+  return (await compileFile(path, warn, readFile)).validate
 }
 
 /**
  * Returns the files that compiling reads, root first, in the form that a server stores.
- * @throws an error that names the file, also for a misspelled keyword
+ * @throws an error that names the file, also for a rule that would not be enforced
  */
 export async function bundleSchemaFile(
   path: string,
@@ -48,8 +40,6 @@ export async function bundleSchemaFile(
   readFile: ReadFile = readFromDisk,
 ): Promise<SchemaBundle> {
   const { documents } = await compileFile(path, warn, readFile)
-  const problems = keywordProblems([...documents.values()])
-  if (problems.length > 0) throw new Error(`schema ${excerpt(path)}: ${problems.join('; ')}`)
   let firstError: unknown
   // The deepest common folder is too deep if a `$ref` leaves it and returns, as `../app/a.json` does.
   for (const folder of foldersAbove(resolve(path))) {
@@ -87,7 +77,7 @@ async function compileFile(
     return readDocument(bytes, file)
   }
   const root = pathToFileURL(resolve(path))
-  return { validate: await compileSchema({ name: path, root, read, warn }), documents }
+  return { validate: await compileSchema({ name: path, root, read, warn, isNew: true }), documents }
 }
 
 /** From the deepest up. */

@@ -552,6 +552,8 @@ export interface StoreRules {
   change(request: Partial<ChangeRuleRequest>, options: CallerOptions): Promise<ChangeRuleResponse>
   /** This member's view, for metrics and `status`. Never waits, and checks no permissions. */
   quotas(): readonly QuotaStatus[]
+  /** The prefixes whose schemas would be rejected as new ones. Like {@link quotas}, it never waits. */
+  laxSchemas(): readonly Buffer[]
 }
 
 export interface QuotaStatus {

@@ -24,7 +24,7 @@ test('names keys and lines, but no values', async () => {
   const schema = `\ufeff// note\r
     {"$schema": "https://json-schema.org/draft/2020-12/schema", "x-owner": "ops", "$async": true,
      "required": ["constructor"], "unevaluatedProperties": false, "properties": {
-      "mail": {"format": "email"}, "price": {"multipleOf": 0.01}, "name": {"pattern": "^\\\\_"},
+      "mail": {"format": "email"}, "price": {"multipleOf": 0.01}, "name": {"pattern": "^_"},
       "list": {"prefixItems": [{"type": "integer"}]},}}`
   const values = { mail: 'hunter2', price: '19.99', name: '_', list: '["hunter2"]', 'x/y': '1' }
   expect(await check({ 's.json': schema }, values)).toEqual([
@@ -47,7 +47,7 @@ test('reads the tree as client.config does', async () => {
 test('reads draft 4 from YAML', async () => {
   const schema = `$schema: http://json-schema.org/draft-04/schema#
 id: app
-properties: {n: {minimum: 0x10, exclusiveMinimum: true}}`
+properties: {n: {minimum: 16, exclusiveMinimum: true}}`
   expect(await check({ 's.yaml': schema }, { n: '16' })).toEqual(['line 1: "p/n" must be > 16'])
 })
 

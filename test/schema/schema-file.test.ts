@@ -51,12 +51,10 @@ test('rejects what a server could not store', async () => {
   await expect(bundle({ 's.json': { $schema, description } })).rejects.toThrow('limited to 256 KiB')
 })
 
-test('a misspelled keyword is rejected in a stored schema, and is a warning otherwise', async () => {
-  const problem = 'schema s.json: unknown keyword "maximun" (did you mean "maximum"?)'
+test('a misspelled keyword is rejected in a stored schema and in a local one', async () => {
+  const problem = 'unknown keyword "maximun" (did you mean "maximum"?)'
   const files = { 's.json': { $schema, $ref: 'b.json' }, 'b.json': { maximun: 50 } }
-  await expect(bundle(files)).rejects.toThrow(problem)
-  const warnings: string[] = []
+  await expect(bundle(files)).rejects.toThrow(`schema s.json: at b.json#: ${problem}`)
   const read = async () => Buffer.from('{"maximun":50}')
-  await compileSchemaFile('s.json', (text) => warnings.push(text), read)
-  expect(warnings).toEqual([problem])
+  await expect(compileSchemaFile('s.json', () => {}, read)).rejects.toThrow(problem)
 })

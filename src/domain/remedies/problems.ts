@@ -209,6 +209,11 @@ export const problemRemedies = {
     text: ([list, raise, compact]) =>
       `\`${list}\` shows the usage. Raise the quota with \`${raise}\`, or delete keys and run \`${compact}\`, which deletes the history of every prefix.`,
   }),
+  'correct-schema': safe({
+    commands: () => ['metastore schema get PREFIX', 'metastore schema set PREFIX FILE'],
+    text: ([get, set]) =>
+      `Run \`${set}\` with the schema's file, and correct what it reports. \`${get}\` prints the stored schema, which works as before until then.`,
+  }),
   'free-disk': destructive({
     commands: () => ['metastore compact now'],
     text: ([compact]) =>

@@ -18,6 +18,8 @@ interface SchemaTarget {
   readonly schema: SchemaBundle
   /** Identifies the schema's content, so that it is compiled only once. */
   readonly schemaDigest: string
+  /** Also fails with `invalid-rule` if the schema would not be enforced as written. */
+  readonly isNew?: boolean
 }
 
 export interface SchemaCheck extends SchemaTarget {

@@ -154,7 +154,9 @@ export class RuleGate {
         (share) => state.keyValues.compare(readSettings, prefix, share),
         options,
       )
-      return { checks: [{ request: { prefix, schema, schemaDigest, settings } }] as const }
+      return {
+        checks: [{ request: { prefix, schema, schemaDigest, settings, isNew: true } }] as const,
+      }
     }
     const submitted = this.#inLanes([prefix], { ...options, sizeBytes }, async () => {
       using held = await this.#checks.hold(read, options)
@@ -164,6 +166,22 @@ export class RuleGate {
       return submit({ request, settingsDigest: digestOfSettings(check.settings) })
     })
     return abortable(submitted, options.signal, writeCanceledError)
+  }
+
+  /**
+   * Whether {@link setSchema} would reject a stored schema, whatever the settings.
+   * @throws MetastoreError `schema-check-failed`
+   */
+  async wouldReject({ prefix, schema, schemaDigest }: Rule, claimant: Claimant): Promise<boolean> {
+    if (schema === undefined) return false
+    try {
+      const request = { prefix, schema, schemaDigest, settings: [], isNew: true }
+      await this.#parts.checker?.check(request, claimant)
+      return false
+    } catch (error) {
+      if (hasCode(error, 'invalid-rule')) return true
+      throw error
+    }
   }
 
   /** Rejects all waiting writes. Idempotent. */

@@ -17,10 +17,17 @@ import {
   RuleSummary,
 } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
-import { type KeyRange, keepsLimit, ruleRequestError, withKeptLimit } from '../mvcc/index.js'
+import {
+  digestOfSchema,
+  type KeyRange,
+  keepsLimit,
+  ruleRequestError,
+  withKeptLimit,
+} from '../mvcc/index.js'
 import { chargesVersion, leasedSettingsVersion } from '../mvcc/release.js'
 import { byteLimitOf, ceilingOf } from '../mvcc/rules/rule.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
+import { LaxSchemas } from './lax-schemas.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
 import { schemaNotFound } from './rule-errors.js'
 
@@ -33,10 +40,12 @@ type RuleServiceParts = QuotaUsageParts &
 export class RuleService implements StoreRules {
   readonly #parts: RuleServiceParts
   readonly #usage: QuotaUsage
+  readonly #laxSchemas: LaxSchemas
 
   constructor(parts: RuleServiceParts) {
     this.#parts = parts
     this.#usage = new QuotaUsage(parts)
+    this.#laxSchemas = new LaxSchemas(parts)
   }
 
   async list(
@@ -115,13 +124,19 @@ export class RuleService implements StoreRules {
     }
     const { setSchema } = request
     if (setSchema === undefined) return submit(ChangeRule.create({ request }))
-    return ruleGate.setSchema({ ...request, setSchema }, options, async (changeRule) => {
-      // From then on, apply also stops the leased settings that a lagging member proposes.
-      if (versions.canRequire(leasedSettingsVersion)) {
-        await proposer.requireVersion(leasedSettingsVersion, { signal: options.signal })
-      }
-      return submit(changeRule)
-    })
+    const response = await ruleGate.setSchema(
+      { ...request, setSchema },
+      options,
+      async (changeRule) => {
+        // From then on, apply also stops the leased settings that a lagging member proposes.
+        if (versions.canRequire(leasedSettingsVersion)) {
+          await proposer.requireVersion(leasedSettingsVersion, { signal: options.signal })
+        }
+        return submit(changeRule)
+      },
+    )
+    this.#laxSchemas.noteAdmitted(digestOfSchema(setSchema))
+    return response
   }
 
   quotas(): readonly QuotaStatus[] {
@@ -139,8 +154,12 @@ export class RuleService implements StoreRules {
     )
   }
 
-  close(): Promise<void> {
-    return this.#usage.close()
+  laxSchemas(): readonly Buffer[] {
+    return this.#laxSchemas.prefixes.map((prefix) => fromByteString(prefix))
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#usage.close(), this.#laxSchemas.close()])
   }
 }
 

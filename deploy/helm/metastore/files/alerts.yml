@@ -552,6 +552,15 @@ groups:
         annotations:
           summary: A prefix has reached or is close to its quota
           description: "`metastore quota list` shows the usage. Raise the quota with `metastore quota set PREFIX --bytes SIZE`, or delete keys and run `metastore compact now`, which deletes the history of every prefix."
+      - alert: MetastoreSchemaNotEnforced
+        expr: max by (job, namespace) (metastore_problem{problem="schema-not-enforced"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: schema-not-enforced
+        annotations:
+          summary: A stored schema is not enforced as written
+          description: Run `metastore schema set PREFIX FILE` with the schema's file, and correct what it reports. `metastore schema get PREFIX` prints the stored schema, which works as before until then.
       - alert: MetastoreMemoryFull
         expr: max by (job, namespace) (metastore_problem{problem="memory-full"} == 1)
         for: 1m

@@ -47,6 +47,13 @@ export const resourceKinds = {
     title: 'A prefix has reached or is close to its quota',
     remedy: advise('free-prefix-quota'),
   },
+  'schema-not-enforced': {
+    severity: 'warning',
+    scope: 'cluster',
+    names: 'prefixes',
+    title: 'A stored schema is not enforced as written',
+    remedy: advise('correct-schema'),
+  },
   'memory-full': {
     severity: 'critical',
     scope: 'cluster',

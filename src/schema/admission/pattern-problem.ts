@@ -1,0 +1,34 @@
+import { quote } from '../../base/encoding/quoting.js'
+
+const escapes = /\\(.)/gsu
+/** Unicode mode gives these a meaning after a backslash, or rejects them as another language's. */
+const meaningful = /[\^$\\.*+?()[\]{}|/a-z0-9]/i
+
+/** The validator runs a pattern that Unicode mode rejects without that mode, which changes its meaning. */
+export function patternProblem(pattern: string): string | undefined {
+  const subject = `the pattern ${quote(pattern)}`
+  const posixClass =
+    /\[:\^?(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]/
+  if (posixClass.test(pattern)) {
+    return `${subject} has a POSIX class, which JavaScript lacks; list the characters, as in [A-Za-z0-9]`
+  }
+  if (isUnicodePattern(pattern)) return undefined
+  const anchors: Partial<Record<string, string>> = { A: '^', z: '$', Z: '$' }
+  const corrected = pattern.replace(escapes, (text, character: string) => {
+    // Inside a class, a plain hyphen could form a range.
+    if (character === '-') return '\\x2d'
+    return anchors[character] ?? (meaningful.test(character) ? text : character)
+  })
+  const remedy = isUnicodePattern(corrected)
+    ? `write ${quote(corrected)}`
+    : 'escape each literal bracket and brace, put a literal "-" last in its class, and use only the escapes of JavaScript'
+  return `${subject} is not valid in JavaScript's Unicode mode; ${remedy}`
+}
+
+function isUnicodePattern(pattern: string): boolean {
+  try {
+    return new RegExp(pattern, 'u').unicode
+  } catch {
+    return false
+  }
+}
