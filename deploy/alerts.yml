@@ -543,6 +543,15 @@ groups:
         annotations:
           summary: The storage quota is nearly used up
           description: Delete keys and run `metastore compact now`, set `--early-compaction=on`, or raise `--quota-backend-bytes`. `metastore top` shows the largest prefixes.
+      - alert: MetastoreLeasedSetting
+        expr: max by (job, namespace) (metastore_problem{problem="leased-setting"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: leased-setting
+        annotations:
+          summary: A setting under a schema is attached to a lease
+          description: Write each setting without a lease (`metastore put KEY VALUE`), or let it expire. Move a lock or a registration out of the prefix, because it cannot be written there again.
       - alert: MetastorePrefixQuota
         expr: max by (job, namespace) (metastore_problem{problem="prefix-quota"} == 1)
         for: 5m

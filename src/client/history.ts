@@ -76,7 +76,7 @@ export interface KeyDifference<Value> {
   readonly before: Entry<Value> | undefined
   /** Undefined if the key was deleted, or its value is malformed and was reported. */
   readonly after: Entry<Value> | undefined
-  /** A rollback skips the key: it is leased at either point, it holds rollout state, or its consumer offsets still exist or lost their topic. */
+  /** A rollback skips the key: it is leased at either point (unless it replaced a setting), it holds rollout state, or its consumer offsets still exist or lost their topic. */
   readonly leased: boolean
 }
 

@@ -178,7 +178,7 @@ export interface EmbeddedHistory extends ProgramHistory {
    */
   diff(request: MessageInit<DiffRequest>, options?: CallOptions): Promise<DiffResponse>
   /**
-   * Restores a range to an earlier revision, in one new revision. Skips leased keys, rollout
+   * Restores a range to an earlier revision, in one new revision. Skips leased keys (unless one replaced a setting), rollout
    * state, existing consumer offsets and topic metadata.
    * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
    * and of other writes

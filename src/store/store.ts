@@ -4,6 +4,7 @@ import type { ClientId } from '../base/budgets/fair-queue.js'
 import type { Caller } from '../base/caller.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import type { RaftStatus } from '../consensus/driver/raft-node.js'
+import type { LeasedSettings } from '../domain/problems/leased-settings.js'
 import type {
   Admission,
   AlarmMember,
@@ -259,7 +260,7 @@ export interface StoreHistory {
    */
   revision(request: RevisionRequest, options: CallerOptions): Promise<RevisionResponse>
   /**
-   * Restores a range to an earlier revision, in one new revision. Skips leased keys, rollout
+   * Restores a range to an earlier revision, in one new revision. Skips leased keys (unless one replaced a setting), rollout
    * state, existing consumer offsets and topic metadata. Needs write permission on the whole range.
    * @throws MetastoreError `rollback-conflict`, `rollback-too-large`, and the errors of {@link diff}
    * and of other writes
@@ -550,6 +551,8 @@ export interface StoreRules {
    * `schema-check-failed`, `schema-conflict`, `not-capable`, and the errors of other writes
    */
   change(request: Partial<ChangeRuleRequest>, options: CallerOptions): Promise<ChangeRuleResponse>
+  /** Those under schemas, as last found. Like {@link quotas}, it never waits. */
+  leasedSettings(): readonly LeasedSettings[]
   /** This member's view, for metrics and `status`. Never waits, and checks no permissions. */
   quotas(): readonly QuotaStatus[]
   /** The prefixes whose schemas would be rejected as new ones. Like {@link quotas}, it never waits. */

@@ -6,6 +6,7 @@ export function rollbackOf(command: Command): Command['rollback'] {
     command.rollback ??
     command.rollbackSettings ??
     command.rollbackWithOffsets ??
-    command.rollbackWithoutRollouts
+    command.rollbackWithoutRollouts ??
+    command.rollbackWithOverrides
   )
 }

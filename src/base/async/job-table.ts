@@ -42,6 +42,8 @@ export const jobTable = {
   // Later if the last run was slow.
   'counting the use of prefix quotas': { everyMs: 10_000 },
   'reviewing stored schemas': { everyMs: 10_000, firstMs: 1000 },
+  // Later if the last run was slow.
+  'finding leased settings': { everyMs: 2000 },
   // Every member samples revisions, and only the leader compacts.
   'auto-compaction': { everyMs: '--auto-compaction-retention', firstMs: 0 },
   'early compaction': { everyMs: 1000, firstMs: 0 },

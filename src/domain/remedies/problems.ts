@@ -200,6 +200,11 @@ export const problemRemedies = {
     text: ([compact, top]) =>
       `Delete keys and run \`${compact}\`, set \`--early-compaction=on\`, or raise \`--quota-backend-bytes\`. \`${top}\` shows the largest prefixes.`,
   }),
+  'detach-setting': safe({
+    commands: () => ['metastore put KEY VALUE'],
+    text: ([put]) =>
+      `Write each setting without a lease (\`${put}\`), or let it expire. Move a lock or a registration out of the prefix, because it cannot be written there again.`,
+  }),
   'free-prefix-quota': destructive({
     commands: () => [
       'metastore quota list',

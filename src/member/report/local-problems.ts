@@ -5,6 +5,7 @@ import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
 import { namingProblem, type Problem, problem } from '../../domain/problems/kinds.js'
 import { laxSchemaProblems } from '../../domain/problems/lax-schemas.js'
+import { leasedSettingProblems } from '../../domain/problems/leased-settings.js'
 import { prefixQuotaProblems } from '../../domain/problems/prefix-quotas.js'
 import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
@@ -27,6 +28,7 @@ export function storeProblems(
     ...waitProblems(name, store.gate),
     ...(initialAuth ? authProblems(store) : []),
     ...memoryProblems(name, store.status.memory()),
+    ...leasedSettingProblems(store.rules.leasedSettings()),
     ...prefixQuotaProblems(store.rules.quotas()),
     ...laxSchemaProblems(store.rules.laxSchemas()),
   ]

@@ -46,7 +46,7 @@ export const rulesVersion = '0.11.0'
 /** The first version that charges a command's costs to its caller when it applies it. */
 export const chargesVersion = '0.12.0'
 
-/** Once the state requires this version, apply keeps the settings under a schema off leases. */
+/** Once the state requires this version, apply keeps the settings under a schema off leases. Its rollback can replace them. */
 export const leasedSettingsVersion = '0.12.0'
 
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */

@@ -4,6 +4,7 @@ import {
   prefixEnd,
   toByteString,
 } from '../../base/encoding/bytes.js'
+import type { LeasedSettings } from '../../domain/problems/leased-settings.js'
 import { schemaBytesOf } from '../../domain/rules/schema-bytes.js'
 import {
   ChangeRule,
@@ -28,6 +29,7 @@ import { chargesVersion, leasedSettingsVersion } from '../mvcc/release.js'
 import { byteLimitOf, ceilingOf } from '../mvcc/rules/rule.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { LaxSchemas } from './lax-schemas.js'
+import { LeasedSettingsFinder } from './leased-settings.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
 import { schemaNotFound } from './rule-errors.js'
 
@@ -41,11 +43,13 @@ export class RuleService implements StoreRules {
   readonly #parts: RuleServiceParts
   readonly #usage: QuotaUsage
   readonly #laxSchemas: LaxSchemas
+  readonly #leased: LeasedSettingsFinder
 
   constructor(parts: RuleServiceParts) {
     this.#parts = parts
     this.#usage = new QuotaUsage(parts)
     this.#laxSchemas = new LaxSchemas(parts)
+    this.#leased = new LeasedSettingsFinder(parts)
   }
 
   async list(
@@ -139,6 +143,10 @@ export class RuleService implements StoreRules {
     return response
   }
 
+  leasedSettings(): readonly LeasedSettings[] {
+    return this.#leased.latest
+  }
+
   quotas(): readonly QuotaStatus[] {
     const { state, ruleGate } = this.#parts
     return state.keyValues.rules.all.flatMap(({ prefix, quota }) =>
@@ -159,7 +167,7 @@ export class RuleService implements StoreRules {
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#usage.close(), this.#laxSchemas.close()])
+    await Promise.all([this.#usage.close(), this.#laxSchemas.close(), this.#leased.close()])
   }
 }
 

@@ -1,6 +1,6 @@
 import { asBuffer } from '../../../src/base/encoding/bytes.js'
 import type { AppliedEntry } from '../../../src/consensus/driver/index.js'
-import { Command } from '../../../src/wire/index.js'
+import { Command, rollbackOf } from '../../../src/wire/index.js'
 import { emptyState, execute, type ModelResult, type ModelState } from './model.js'
 import type { ModelEvent, ModelRange } from './model-values.js'
 import { UserPermissions } from './permissions.js'
@@ -25,9 +25,9 @@ const resent = new Set([
   'schema-conflict',
 ])
 
-function isResent({ rollbackWithoutRollouts, header }: Command, answer: string): boolean {
+function isResent(command: Command, answer: string): boolean {
   // By the member, so that it may use the quota's margin.
-  const getsMargin = rollbackWithoutRollouts !== undefined && !header?.quotaMargin
+  const getsMargin = rollbackOf(command) !== undefined && !command.header?.quotaMargin
   return resent.has(answer) || (getsMargin && answer === 'prefix-quota-exceeded')
 }
 

@@ -68,7 +68,8 @@ export function execute(state: ModelState, command: Command): ModelResult {
   if (command.txn !== undefined) return work.txn(command.txn)
   // The two commands differ only for consumer offsets, which the workload does not write.
   const rollback = rollbackOf(command)
-  if (rollback !== undefined) return work.rollBack(rollback)
+  if (rollback !== undefined)
+    return work.rollBack(rollback, command.rollbackWithOverrides !== undefined)
   if (command.leaseGrant !== undefined) {
     const { id, ttl } = command.leaseGrant
     if (state.leases.has(id)) return refused(state, 'lease-exists')
@@ -193,7 +194,10 @@ class Work {
     return this.end('revoked')
   }
 
-  rollBack({ key, rangeEnd, targetRevision }: RollbackRequest): ModelResult {
+  rollBack(
+    { key, rangeEnd, targetRevision }: RollbackRequest,
+    endsOverrides: boolean,
+  ): ModelResult {
     const { before } = this
     if (targetRevision < before.compacted) return refused(before, 'compacted')
     if (targetRevision > before.revision) return refused(before, 'future-revision')
@@ -204,7 +208,10 @@ class Work {
     for (const either of valuesIn(new Map([...target.values, ...before.values]), asked)) {
       const [then, now] = [target.values.get(either.key), before.values.get(either.key)]
       if (then?.value === now?.value && then?.lease === now?.lease) continue
-      if (then?.lease || now?.lease) counts.skipped++
+      // The workload's only coordination keys are those with an empty value, or named after their lease.
+      const isLock = now?.value === '' || now?.key.endsWith(`/${now.lease.toString(16)}`)
+      const isOverride = endsOverrides && then !== undefined && !isLock
+      if (then?.lease || (now?.lease && !isOverride)) counts.skipped++
       else if (then === undefined) {
         counts.deleted++
         this.remove(either)

@@ -1,4 +1,4 @@
-import type { ChangeRuleRequest, Command } from '../../../src/wire/index.js'
+import { type ChangeRuleRequest, type Command, rollbackOf } from '../../../src/wire/index.js'
 import type { ModelResult, ModelState } from './model.js'
 import { type ModelSchema, schemas } from './schemas.js'
 import { assert } from './violation.js'
@@ -86,7 +86,7 @@ export class RuleChecker {
     isOverQuota: boolean,
   ): void {
     const hasMargin = Boolean(command.header?.quotaMargin)
-    assert(!hasMargin || command.rollbackWithoutRollouts !== undefined, `${what} has a margin`)
+    assert(!hasMargin || rollbackOf(command) !== undefined, `${what} has a margin`)
     const added = versionsOf(free)
     const grown = [...this.#byteLimits].flatMap(([prefix, limit]) => {
       const own = added.filter(({ key }) => key.startsWith(prefix))

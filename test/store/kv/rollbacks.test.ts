@@ -9,6 +9,7 @@ import {
   UserAddOptions,
 } from '../../../src/wire/index.js'
 import { bytes, rejection } from '../../support/requests.js'
+import { startWithRules } from '../rules/rules-cluster.js'
 import { type ClusterOptions, idOf, StoreCluster } from '../store-cluster.js'
 
 const range = { key: bytes('k'), rangeEnd: bytes('l') }
@@ -170,3 +171,30 @@ test('a list that skips leased keys also skips rollout state keys', async () => 
     expect((await list(true)).events).toEqual([])
   }
 })
+
+test.each([
+  [thisRelease.version, { restored: 1, skipped: 1 }, 0n],
+  ['0.11.0', { restored: 0, skipped: 2 }, 7n],
+])(
+  'with a member of %s, a rollback over a leased setting gives %o',
+  async (version, counts, lease) => {
+    await using started = await startWithRules(3, {}, version)
+    const { leader: store, wait } = started
+    const [key, value] = [bytes('k1'), bytes('5')]
+    await wait(store.put({ key, value }))
+    await wait(store.leaseGrant({ id: 7n, ttl: 600 }))
+    await wait(store.put({ key: bytes('k2'), value, lease: 7n }))
+    await wait(store.put({ key, value, lease: 7n }))
+    await wait(store.put({ key, value: bytes('500'), lease: 7n }))
+    const { diffs } = await wait(store.history.diff({ ...range, fromRevision: 2 }))
+    expect(diffs.map(({ leased }) => leased)).toEqual([false, true])
+    if (lease === 0n) {
+      const stale = store.history.rollback({ ...range, targetRevision: 2, ifUnchangedSince: 4 })
+      expect(await rejection(wait(stale))).toBe('rollback-conflict')
+    }
+    expect(await wait(store.history.rollback({ ...range, targetRevision: 2 }))).toMatchObject(
+      counts,
+    )
+    expect((await wait(store.range({ key }))).kvs[0].lease).toBe(lease)
+  },
+)

@@ -1,7 +1,13 @@
-import { rangeOf, toByteString } from '../../../base/encoding/bytes.js'
+import { fromByteString, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { changeRule, getSchema, listRules, type RemoteStore } from '../../../client/index.js'
+import { readPrefix } from '../../../client/stored-entries.js'
+import {
+  describeLeasedSettings,
+  maxNamedSettings,
+} from '../../../domain/problems/leased-settings.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import type { SchemaBundle } from '../../../domain/rules/schema-checker.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { describeKey } from '../../output/diff-printing.js'
@@ -35,13 +41,20 @@ export async function setSchema(
   const fields = { prefix: name, files: files.map((file) => file.name) }
   await withStore(command, process, async (store) => {
     if (await isEmpty(store, name)) warn(`${quote(name)} has no keys; check the prefix for a typo`)
+    const warnOfLeases = async (): Promise<void> => {
+      const keys = await leasedSettings(store, prefix)
+      if (keys.length > 0)
+        warn(`${describeLeasedSettings({ prefix, keys })}. ${advise('detach-setting')}`)
+    }
     if (command.flags['dry-run']) {
       await checkStoredSettings(store, name, { files })
+      await warnOfLeases()
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
     await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch((error) =>
       listViolations(error, name),
     )
+    await warnOfLeases()
     return printResult([`Set ${subject}`], fields, command, process)
   })
 }
@@ -56,6 +69,18 @@ async function checkStoredSettings(
   const found = await checkPrefixes(store, [toByteString(Buffer.from(prefix))], () => schema)
   if (found === undefined) return
   throw mismatchError(prefix, found.problems)
+}
+
+/** Returns the first leased settings under the prefix: one more than are named. */
+async function leasedSettings(store: RemoteStore, prefix: Buffer): Promise<Buffer[]> {
+  const keys: Buffer[] = []
+  for await (const { entries } of readPrefix(store, toByteString(prefix))) {
+    for (const { key, isLeased, isCoordination } of entries) {
+      if (isLeased && !isCoordination) keys.push(fromByteString(key))
+    }
+    if (keys.length > maxNamedSettings) break
+  }
+  return keys
 }
 
 /** False if the caller may not read the prefix, so that the change reports what it needs. */

@@ -40,6 +40,13 @@ export const resourceKinds = {
     title: 'The storage quota is nearly used up',
     remedy: freeQuota,
   },
+  'leased-setting': {
+    severity: 'warning',
+    scope: 'cluster',
+    names: 'prefixes',
+    title: 'A setting under a schema is attached to a lease',
+    remedy: advise('detach-setting'),
+  },
   'prefix-quota': {
     severity: 'warning',
     scope: 'cluster',

@@ -7,6 +7,7 @@ import {
 import { keysOf } from '../key-set.js'
 import {
   firstVersion,
+  leasedSettingsVersion,
   namedGrantsVersion,
   rolloutRecordsVersion,
   rulesVersion,
@@ -224,7 +225,11 @@ export const commandTable: CommandTable = {
     commitsAtOnce: true,
     applyInSteps: applyChangeRule,
   },
-  rollbackWithoutRollouts: rollbackSpec({ since: rolloutRecordsVersion, rule: currentSkipRule }),
+  rollbackWithOverrides: rollbackSpec({ since: leasedSettingsVersion, rule: currentSkipRule }),
+  rollbackWithoutRollouts: rollbackSpec({
+    since: rolloutRecordsVersion,
+    rule: { ...currentSkipRule, endsOverrides: false },
+  }),
   rollback: rollbackSpec(legacyRollbacks.rollback),
   rollbackSettings: rollbackSpec(legacyRollbacks.rollbackSettings),
   rollbackWithOffsets: rollbackSpec(legacyRollbacks.rollbackWithOffsets),

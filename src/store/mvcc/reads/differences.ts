@@ -5,6 +5,7 @@ import {
   belongsToClient,
   mayBeBookkeeping,
 } from '../../../domain/keys/client-keys.js'
+import { isCoordinationEntry } from '../../../domain/keys/coordination-keys.js'
 import { reservedSpan } from '../../../domain/keys/reserved-keys.js'
 import { type DiffRequest, DiffResponse, KeyDiff, type KeyValue } from '../../../wire/index.js'
 import type { KeySpan } from '../key-index/key-index.js'
@@ -163,6 +164,17 @@ export function isOfClient(keyValue: KeyValue | undefined): boolean {
   return isLeased(keyValue) || (mayBeBookkeeping(keyValue.byteKey) && belongsToClient(keyValue))
 }
 
+export function isLeasedSetting(keyValue: KeyValue): boolean {
+  return isLeased(keyValue) && !isCoordinationEntry(keyValue)
+}
+
+/** Whether a leased setting has taken the place of one without a lease, which a rollback restores. */
+export function isOverride(before: KeyValue | undefined, after: KeyValue | undefined): boolean {
+  return (
+    before !== undefined && after !== undefined && isLeasedSetting(after) && !isOfClient(before)
+  )
+}
+
 /** @throws Rejection `compacted`, `future-revision` */
 export function requireReadable(revision: number, readable: Readable): void {
   if (revision > readable.revision) {
@@ -211,7 +223,8 @@ export function* readDiff(
     if (found !== undefined) {
       const { before, after } = found
       const leased =
-        isOfClient(after) || (isOfClient(before) && !comparison.isRestorable(before, toRevision))
+        (isOfClient(after) && !isOverride(before, after)) ||
+        (isOfClient(before) && !comparison.isRestorable(before, toRevision))
       const diff = KeyDiff.create({
         before: keysOnly ? before?.withoutValue() : before,
         after: keysOnly ? after?.withoutValue() : after,

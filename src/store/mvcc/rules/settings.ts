@@ -5,11 +5,12 @@ import {
   toByteString,
 } from '../../../base/encoding/bytes.js'
 import { FieldHash } from '../../../base/encoding/field-hash.js'
+import { maxNamedSettings } from '../../../domain/problems/leased-settings.js'
 import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
 import { ruleLimits } from '../../../domain/rules/rule-limits.js'
 import type { StoredSetting } from '../../../domain/rules/schema-checker.js'
 import type { KeyValue, PrefixSchema } from '../../../wire/index.js'
-import { Comparison, isOfClient } from '../reads/differences.js'
+import { Comparison, isLeasedSetting, isOfClient } from '../reads/differences.js'
 import {
   bytesPerTurn,
   type KeyReader,
@@ -53,6 +54,29 @@ export function* readSettings(
     unread = rest
     yield* otherWork(reader)
   }
+}
+
+export type LeasedSetting = Pick<KeyValue, 'key' | 'modRevision'>
+
+/** Finds the first leased keys under a prefix that are no coordination keys: one more than are named. */
+export function* findLeasedSettings(
+  reader: KeyReader,
+  { revision }: Readable,
+  prefix: ByteString,
+): Steps<LeasedSetting[]> {
+  const { index } = reader
+  const found: LeasedSetting[] = []
+  const comparison = new Comparison(reader, prefixRange(prefix))
+  yield* comparison.walk((record) => {
+    const version = index.versionAt(record, revision)
+    if (version < 0 || (version === 0 && index.records.lease(record) === 0n)) return true
+    const stored = comparison.read(record, version)
+    if (stored !== undefined && isLeasedSetting(stored)) {
+      found.push({ key: index.records.key(record), modRevision: stored.modRevision })
+    }
+    return found.length <= maxNamedSettings
+  })
+  return found
 }
 
 /** Beyond this, reading all settings costs little more. */

@@ -1,6 +1,6 @@
 import type { KeyValue, RollbackRequest, RollbackResponse } from '../../../wire/index.js'
 import { versionCost } from '../key-index/key-index.js'
-import { Comparison, isOfClient, requireReadable } from '../reads/differences.js'
+import { Comparison, isOfClient, isOverride, requireReadable } from '../reads/differences.js'
 import type { KeyReader } from '../reads/key-reader.js'
 import type { Readable } from '../reads/range.js'
 import { Rejection } from '../rejection.js'
@@ -23,16 +23,24 @@ export interface SkipRule {
   skips(keyValue: KeyValue | undefined): boolean
   /** Whether offsets at the target revision are exempt, as long as their topic exists. */
   readonly restoresOffsets?: boolean
+  /** Whether a leased setting is exempt if the key had no lease at the target revision. */
+  readonly endsOverrides?: boolean
 }
 
 /** The rule that a diff previews. */
-export const currentSkipRule: SkipRule = { skips: isOfClient, restoresOffsets: true }
+export const currentSkipRule: SkipRule = {
+  skips: isOfClient,
+  restoresOffsets: true,
+  endsOverrides: true,
+}
 
 export interface RollbackPlan {
   /** In key order. */
   readonly writes: KeyWrite[]
   /** Quota cost in bytes. */
   readonly cost: number
+  /** The number of leased settings that it replaces. */
+  readonly overrides: number
   readonly summary: Omit<RollbackResponse, 'header'>
   /** About the work of planning it again, and of {@link requireUnchanged}. It differs between members. */
   readonly scanned: Scanned
@@ -82,12 +90,14 @@ function* visitWrites(
   let cost = 0
   let bytes = 0
   let skippedBytes = 0
+  let overrides = 0
   yield* comparison.walk((record) => {
     const diff = comparison.difference(record, targetRevision, readable.revision)
     if (diff === undefined) return true
     // A copy, so that the plan does not retain the values that it replaces.
     const key = reader.index.records.key(record)
-    if (rule.skips(diff.after) || skipsTarget(rule, diff.before, comparison, readable)) {
+    if (rule.endsOverrides && isOverride(diff.before, diff.after)) overrides++
+    else if (rule.skips(diff.after) || skipsTarget(rule, diff.before, comparison, readable)) {
       skippedBytes += key.length
       if (++summary.skipped <= maxNamedKeys && skippedBytes <= maxNamedBytes) skippedKeys.push(key)
       return true
@@ -104,7 +114,12 @@ function* visitWrites(
     }
     return true
   })
-  return { cost, summary, scanned: withPreviewCheck(comparison.scanned, reader, request) }
+  return {
+    cost,
+    overrides,
+    summary,
+    scanned: withPreviewCheck(comparison.scanned, reader, request),
+  }
 }
 
 /** The check walks the keys again, and may read every version that was replaced since the preview. */
@@ -188,9 +203,10 @@ function* isClientChurn(
   const target = yield* read(index.versionAt(record, targetRevision))
   if (skipsTarget(rule, target, comparison, readable)) return true
   const exists = records.createRevision(record) > 0
-  if (exists && records.lease(record) === 0n) {
+  const mayOverride = rule.endsOverrides === true && target !== undefined
+  if (exists && (mayOverride || records.lease(record) === 0n)) {
     const current = yield* read(index.versionAt(record, records.main(record)))
-    if (!rule.skips(current)) return false
+    if (!rule.skips(current) || (mayOverride && isOverride(target, current))) return false
   }
   // The preview showed the key as skipped, but now it would be re-created.
   if (!exists && target !== undefined && index.versionAt(record, ifUnchangedSince) >= 0)

@@ -7,6 +7,7 @@ import { bytes } from '../../../support/requests.js'
 import { runLine } from '../../../support/run-command.js'
 import { type TemporaryFolder, temporaryFolder } from '../../../support/temporary-folder.js'
 import { turnOnAuth } from '../../../support/users.js'
+import { waitFor } from '../../../support/wait-for.js'
 
 let served: HttpMember
 let folder: TemporaryFolder
@@ -75,6 +76,29 @@ test.each(['', ' --dry-run'])('schema set%s prints one violation per line', asyn
     '  "shop/x\\"; y" must match pattern "^a; b$"',
   ])
   expect(await json('schema list')).toEqual([])
+})
+
+test('schema set and status name the leased settings that are older than the schema', async () => {
+  const { store } = served.member
+  const { id: lease } = await store.leaseGrant({ ttl: 600 })
+  await store.put({ key: bytes('secret/lock'), lease })
+  await store.put({ key: bytes('secret/n'), value: bytes('500'), lease })
+  save('s.json', '{}')
+  const named = 'the schema of "secret/" does not check these leased settings: "secret/n"'
+  for (const flag of [' --dry-run', '']) {
+    const result = await run(`schema set secret/ ~/s.json${flag}`)
+    expect(result).toMatchObject({ code: 0, err: expect.stringContaining(`${named}. Write`) })
+  }
+  await turnOnAuth(store)
+  const details = async (user: string) => {
+    const { findings } = await json(`status --user ${user}`)
+    return findings.filter(({ id }) => id === 'leased-setting').map(({ detail }) => detail)
+  }
+  await waitFor('the search', () => store.rules.leasedSettings().length > 0)
+  expect(await details('root:secret')).toEqual([named])
+  expect(await details('ann:hers')).toEqual([expect.stringMatching(/^a prefix that you may not/)])
+  await run('put secret/n 5 --user root:secret')
+  expect(await details('root:secret')).toEqual([])
 })
 
 test('a dry run stops reading at the limit of a check', async () => {

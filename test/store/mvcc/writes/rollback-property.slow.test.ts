@@ -33,6 +33,8 @@ interface Held {
 type Contents = ReadonlyMap<string, Held & { readonly modRevision: number }>
 
 const isLeased = (held: Held | undefined) => held !== undefined && held.lease !== 0n
+/** The diff previews the newest command, which restores these. */
+const isOverride = ([then, now]: (Held | undefined)[]) => then?.lease === 0n && Boolean(now?.value)
 const plain = (held: Held | undefined) => held && { value: held.value, lease: held.lease }
 const heldOf = (kv: KeyValue | undefined) => kv && { value: kv.value.toString(), lease: kv.lease }
 
@@ -78,7 +80,9 @@ class Run {
     const pages = await diffPages(this.member.state, range, { fromRevision: target, limit: 2 })
     expect(
       pages.flat().map((diff) => [heldOf(diff.before), heldOf(diff.after), diff.leased]),
-    ).toEqual(different.map((key) => [...pair(key), pair(key).some(isLeased)]))
+    ).toEqual(
+      different.map((key) => [...pair(key), pair(key).some(isLeased) && !isOverride(pair(key))]),
+    )
 
     const response = await this.apply(rollback(range, target, preview))
     if (preview > 0 && inside.some((key) => this.#conflicts(key, target, preview, now))) {
