@@ -269,3 +269,20 @@ test('a name without its slash is a folder, whose keys are mostly pruned only wi
     expect(entries).toEqual([{ key: 'most/port', value: '1' }])
   }
 })
+
+test('a schema types a .env file, and keeps its folder from being renamed', async () => {
+  const json = JSON.stringify({ properties: { ZIP: { type: 'string' } } })
+  const setSchema = { files: [{ name: 's.json', json }] }
+  await served.member.store.rules.change({ prefix: Buffer.from('typed/'), setSchema })
+  await put('typed/a', '1')
+  await using visitor = await visit(browser, `${served.url}/#/keys/typed/`)
+  const { page } = visitor
+  const { dialog, choose } = await openImport(page, 'typed/')
+  await choose('a.env', 'ZIP=10115\n')
+  await dialog.getByRole('button', { name: 'Apply 1 change' }).click()
+  await expect.poll(() => stored('typed')).toEqual({ ZIP: '"10115"', a: '1' })
+  await page.reload()
+  await page.getByRole('button', { name: 'Rename…' }).click()
+  await page.getByLabel('New name').fill('other')
+  await page.getByText(/Cannot rename: the schema of "typed\/" would stay behind/).waitFor()
+})

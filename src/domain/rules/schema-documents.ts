@@ -103,7 +103,11 @@ export function namesOf(pointer: string): string[] {
 }
 
 function absolute(reference: string, base: string): string {
-  return URL.parse(reference, base)?.href ?? reference
+  try {
+    return new URL(reference, base).href
+  } catch {
+    return reference
+  }
 }
 
 function follow(document: unknown, fragment: string): unknown {

@@ -28,7 +28,7 @@ export async function previewCopy(
   const plan = await planCopy(store, request)
   await prepareCopy(store, plan, { force: true }).catch((error: unknown) => {
     if (!(error instanceof RulesLeftError)) throw error
-    throw new Error(`${error.message}; metastore mv prints the commands that also move rules`)
+    throw new Error(`${error.message}; use the mv command, which prints how to move rules too`)
   })
   const changes = plan.changes
     .map((change) => ({
