@@ -24,7 +24,7 @@ const storedFormats = {
   identities: { name: 'identities', introducedIn: { 1: '0.4.0' } },
   /** The checksums and sequence rows that the engine adds in LevelDB. */
   levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
-  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, below 6 until a prefix has a rule, and below 7 while no lease has a user. */
+  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, below 6 until a prefix has a rule, and below 7 while no lease has a user and no schema expands. */
   rows: {
     name: 'row',
     introducedIn: { 2: first, 3: second, 4: '0.3.0', 5: '0.4.0', 6: '0.11.0', 7: '0.12.0' },
@@ -65,8 +65,10 @@ const storedFormats = {
   backupRecords: { name: 'backup records', introducedIn: { 1: '0.2.1' } },
   /** A bucket in a backup. etcd ignores it. */
   backupRevisionInfo: { name: 'backup revision info', introducedIn: { 1: '0.3.0', 2: '0.4.0' } },
-  /** A bucket in a backup. etcd and earlier releases ignore it, and its absence means no rules. */
-  backupRules: { name: 'backup rules', introducedIn: { 1: '0.11.0' } },
+  /** A bucket in a backup. etcd and earlier releases ignore it, and its absence means no rules. It stays at 1 without an expanding schema. */
+  backupRules: { name: 'backup rules', introducedIn: { 1: '0.11.0', 2: '0.12.0' } },
+  /** The field `expands` of a schema. Its entry requires 0.12.0, and its row format 7. Without it, references are text. */
+  expandingSchema: { name: 'expanding schema', introducedIn: { 1: '0.12.0' } },
   /** The optional field `user` of a lease in a backup. etcd and earlier releases ignore it, and its absence means no user. */
   backupLeaseUser: { name: 'backup lease user', introducedIn: { 1: '0.12.0' } },
   /** The optional field `lease_capacity` in a member row. Earlier releases drop it. Without it, the member's memory limits no user's leases on other members. */

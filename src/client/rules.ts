@@ -47,8 +47,18 @@ export async function changeRule(
   request: Partial<ChangeRuleRequest>,
   { signal, reason }: Options = {},
 ): Promise<ChangeRuleResponse> {
-  const change = rpc.call(RulesService.change, request, { signal, reason })
-  return change.catch(explainUnimplemented).catch(explainDenial)
+  const { setSchema, ...others } = request
+  const sent = setSchema?.expands ? { ...others, setExpandingSchema: setSchema } : request
+  const change = rpc.call(RulesService.change, sent, { signal, reason })
+  const explained = change.catch(explainUnimplemented).catch(explainDenial)
+  return setSchema?.expands ? explained.catch(explainExpanding) : explained
+}
+
+/** A 0.11.0 member sees a request without a change. */
+function explainExpanding(error: unknown): never {
+  if (!hasCode(error, 'invalid-rule')) throw error
+  const message = `${error.message}; note that --expand needs metastore 0.12.0 or later on every member`
+  throw new MetastoreError(error.code, message, { cause: error })
 }
 
 function explainDenial(error: unknown): never {

@@ -20,6 +20,7 @@ export interface QuotaOptions {
 /** @internal */
 export interface RuleOptions {
   readonly schemas?: Readonly<Record<string, object | boolean>> | undefined
+  readonly expandSchemas?: boolean | undefined
   readonly quotas?: Readonly<Record<string, QuotaOptions>> | undefined
 }
 
@@ -28,6 +29,7 @@ const limit = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1)))
 /** @internal */
 export const ruleOptionSchemas = {
   schemas: v.optional(v.record(v.string(), v.unknown())),
+  expandSchemas: v.optional(v.boolean()),
   quotas: v.optional(
     v.record(v.string(), v.strictObject({ bytes: limit, writesPerSecond: limit })),
   ),
@@ -49,11 +51,11 @@ export class OptionRules {
   readonly #rules: readonly OptionRule[]
 
   /** @throws MetastoreError `configuration-invalid` for a doubtful prefix or schema */
-  constructor({ schemas = {}, quotas = {} }: RuleOptions) {
+  constructor({ schemas = {}, expandSchemas: expands = false, quotas = {} }: RuleOptions) {
     this.#rules = [
       ...byFolder('schemas', schemas).map(({ option, prefix, rule: schema }) => {
         const files = [{ name: 'schema.json', json: jsonOf(schema, option) }]
-        return { option, request: { prefix, setSchema: { files } } }
+        return { option, request: { prefix, setSchema: { files, expands } } }
       }),
       ...byFolder('quotas', quotas).map(({ option, prefix, rule }) => {
         const { bytes = 0, writesPerSecond = 0 } = rule
@@ -131,6 +133,7 @@ async function isStored(
   }
   if (!rule?.schemaBytes) return false
   const { schema } = await stored.schema({ prefix }, asProgram)
+  if (schema?.expands !== setSchema?.expands) return false
   return schema?.files.length === 1 && schema.files[0]?.json === setSchema?.files[0]?.json
 }
 

@@ -1,4 +1,5 @@
 import type { ValidateFunction } from 'ajv'
+import { mayHaveLargeNumber, parseExactJson } from '../base/encoding/exact-json.js'
 import { parseJson } from '../base/encoding/parse-json.js'
 import { messageOf } from '../base/errors/errors.js'
 import type { SchemaBundle } from '../domain/rules/schema-checker.js'
@@ -12,7 +13,7 @@ const folder = new URL('bundle:/schema/')
  * @throws an error that starts with `name`, which defaults to the name of the root file
  */
 export async function compileBundle(
-  { files }: SchemaBundle,
+  { files, expands }: SchemaBundle,
   {
     name = files[0]?.name ?? '',
     reserve,
@@ -28,11 +29,11 @@ export async function compileBundle(
     }
     const document = parseJson(file.json)
     if (document === undefined) throw new Error('the file is not valid JSON')
-    return document
+    return mayHaveLargeNumber.test(file.json) ? parseExactJson(file.json) : document
   }
   try {
     const root = new URL(`./${rootPath}`, folder)
-    return await compileSchema({ name, root, read, reserve, isNew, warn() {} })
+    return await compileSchema({ name, root, read, expands, reserve, isNew, warn() {} })
   } catch (error) {
     throw new Error(messageOf(error).replaceAll(folder.href, ''), { cause: error })
   }

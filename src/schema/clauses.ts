@@ -1,5 +1,6 @@
 // Puts the schema of an `if`, a `not` or a `contains` into words.
 
+import { spellingAt, stringifyExactJson } from '../base/encoding/exact-json.js'
 import { excerpt, quote } from '../base/encoding/quoting.js'
 import {
   entriesOf,
@@ -37,7 +38,13 @@ export function predicateOf({ verb, object, isVacuous }: Clause): string {
 }
 
 export function jsonOf(value: unknown): string {
-  return excerpt(JSON.stringify(Array.isArray(value) ? value.slice(0, maxValues) : value))
+  const isLong = Array.isArray(value) && value.length > maxValues
+  return excerpt(stringifyExactJson(isLong ? value.slice(0, maxValues) : value))
+}
+
+/** Keeps the digits of a large integer. */
+export function argumentOf(schema: object | undefined, keyword: string): string {
+  return excerpt(spellingAt(schema, keyword) ?? '') || jsonOf(fieldOf(schema, keyword))
 }
 
 export function typesOf(type: unknown): string {
@@ -69,12 +76,13 @@ export function clausesOf(
       const comparison = comparisons.get(keyword)
       const isImplied = keyword === 'type' && argument === 'object' && 'properties' in at.schema
       if (annotation.test(keyword) || isImplied) continue
-      if (keyword === 'const') add('be', jsonOf(argument))
+      if (keyword === 'const') add('be', argumentOf(at.schema, keyword))
       else if (keyword === 'enum') add('be', `one of ${jsonOf(argument)}`)
       else if (keyword === 'type') add('be', typesOf(argument))
       else if (keyword === 'pattern' || keyword === 'format')
         add('match', `${keyword} ${quote(String(argument))}`)
-      else if (comparison && typeof argument === 'number') add('be', `${comparison} ${argument}`)
+      else if (comparison && typeof argument === 'number')
+        add('be', `${comparison} ${argumentOf(at.schema, keyword)}`)
       else if (keyword === '$ref' && referenced !== undefined)
         pending.push({ ...at, schema: referenced })
       else if (keyword === 'required')

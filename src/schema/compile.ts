@@ -13,9 +13,11 @@ import type { SchemaDocument } from '../domain/rules/schema-documents.js'
 import { admit, draftOf } from './admission/admit.js'
 import type { CompiledFile } from './admission/schema-graph.js'
 import { withDocuments } from './compiled-documents.js'
+import { useDeferredValues } from './deferring-keywords.js'
 import { ErrorList, useErrorList } from './error-list.js'
 import { multipleOf } from './multiple-of.js'
 import { patternCompiler } from './patterns.js'
+import { useExactValues } from './value-keywords.js'
 
 const maxFiles = 1000
 /** Generated code is copied a few times, each in one allocation, and then compiled. */
@@ -55,6 +57,8 @@ export interface SchemaSource {
   warn(message: string): void
   /** Rejects a schema that would not be enforced as written. Off for one that is already stored. */
   readonly isNew?: boolean | undefined
+  /** Whether the data may have deferred values. */
+  readonly expands?: boolean | undefined
   /** Announces a large allocation, and throws to prevent it. */
   readonly reserve?: ((bytes: number) => void) | undefined
 }
@@ -86,7 +90,9 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   try {
     const { $schema, ...schema } = await files.read(root)
     const { ajv, draft } = validatorFor($schema, schema, options)
-    const validate = await extend(ajv).compileAsync(files.root(schema, $schema, ajv.opts.schemaId))
+    useExactValues(extend(ajv))
+    if (source.expands) useDeferredValues(ajv)
+    const validate = await ajv.compileAsync(files.root(schema, $schema, ajv.opts.schemaId))
     // Finds a cycle at the top level before any keys are read.
     validate({})
     if (source.isNew) {

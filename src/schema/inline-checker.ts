@@ -54,11 +54,11 @@ export function inlineChecker(room: HeapRoom = unlimitedRoom): SchemaChecker {
 
   return {
     check: (request, claimant = {}) =>
-      run(request, claimant, (validate) => verdictOf(validate, kept.read(request))),
+      run(request, claimant, (validate) => verdictOf(validate, kept.read(request), request)),
     recheck: (request, claimant = {}) =>
       run(request, claimant, (validate) => {
         const tree = kept.edit(request)
-        return tree && verdictOf(validate, tree)
+        return tree && verdictOf(validate, tree, request)
       }),
     async close() {
       isClosed = true
@@ -66,8 +66,12 @@ export function inlineChecker(room: HeapRoom = unlimitedRoom): SchemaChecker {
   }
 }
 
-function verdictOf(validate: ValidateFunction, tree: SettingsTree): SchemaVerdict {
-  const { violations, count } = findViolations(validate, tree)
+function verdictOf(
+  validate: ValidateFunction,
+  tree: SettingsTree,
+  { schema, written }: Request,
+): SchemaVerdict {
+  const { violations, count } = findViolations(validate, tree, { expands: schema.expands, written })
   // Ajv's messages repeat patterns and other text of the schema.
   const listed = violations.map((each) => ({ ...each, message: printable(each.message) }))
   return { violations: listed, count }

@@ -1,4 +1,5 @@
 import type { FuncKeywordDefinition } from 'ajv'
+import { exactAt } from '../base/encoding/exact-json.js'
 
 /**
  * Replaces Ajv's keyword, which divides doubles. Without a tolerance, that rejects 0.3 for 0.1, and
@@ -10,10 +11,10 @@ export const multipleOf: FuncKeywordDefinition = {
   schemaType: 'number',
   errors: false,
   error: { message: ({ schema }) => `must be multiple of ${schema}` },
-  validate: (divisor: number, value: number) => {
+  validate: (divisor: number, value: number, parentSchema, place) => {
     if (divisor === 0 || ![divisor, value].every(Number.isFinite)) return false
-    const a = decimalOf(value)
-    const b = decimalOf(divisor)
+    const a = decimalOf(exactAt(value, place?.parentData, place?.parentDataProperty ?? ''))
+    const b = decimalOf(exactAt(divisor, parentSchema, 'multipleOf'))
     const unit = Math.min(a.exponent, b.exponent)
     const inUnits = ({ digits, exponent }: Decimal) => digits * 10n ** BigInt(exponent - unit)
     return inUnits(a) % inUnits(b) === 0n
@@ -27,7 +28,8 @@ interface Decimal {
 }
 
 /** Returns the shortest decimal that reads as this double. */
-function decimalOf(value: number): Decimal {
+function decimalOf(value: number | bigint): Decimal {
+  if (typeof value === 'bigint') return { digits: value, exponent: 0 }
   const [mantissa = '', exponent] = value.toExponential().split('e')
   const [whole, fraction = ''] = mantissa.split('.')
   return { digits: BigInt(whole + fraction), exponent: Number(exponent) - fraction.length }

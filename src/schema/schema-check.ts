@@ -8,6 +8,7 @@ import { type ByteString, fromText } from '../transfer/index.js'
 import { documentsOf } from './compiled-documents.js'
 import { ErrorList } from './error-list.js'
 import { findingsOf } from './findings.js'
+import { badReferences, matches, type ReadingOptions } from './reread-values.js'
 import { type CheckedEntry, readTree, type SettingsTree, textOf } from './settings-tree.js'
 import { type Names, type Wording, wordingOf } from './wording.js'
 
@@ -17,8 +18,9 @@ export function schemaProblems(
   validate: ValidateFunction,
   prefix: ByteString,
   entries: readonly CheckedEntry[],
+  options: ReadingOptions = {},
 ): string[] {
-  return problemLines(findViolations(validate, readTree(prefix, entries)), entries)
+  return problemLines(findViolations(validate, readTree(prefix, entries), options), entries)
 }
 
 /** Returns one line per violation, which starts with the key's place in the file or the store. */
@@ -33,10 +35,16 @@ export function problemLines(
   return count > lines.length ? [...lines, `and ${count - lines.length} more`] : lines
 }
 
-export function findViolations(validate: ValidateFunction, tree: SettingsTree): SchemaVerdict {
+export function findViolations(
+  validate: ValidateFunction,
+  tree: SettingsTree,
+  options: ReadingOptions = {},
+): SchemaVerdict {
   if ('violation' in tree) return { violations: [tree.violation], count: 1 }
   const { prefix, leaves, object } = tree
-  if (validate(object)) return { violations: [], count: 0 }
+  const bad = options.expands ? badReferences(tree) : []
+  if (bad.length > 0) return { violations: bad.slice(0, maxListed), count: bad.length }
+  if (matches(validate, tree, options)) return { violations: [], count: 0 }
   const errors = ErrorList.from(validate.errors ?? [])
   const documents = documentsOf(validate)
   const findings = findingsOf(errors.withContext, documents, object)
@@ -53,15 +61,7 @@ export function findViolations(validate: ValidateFunction, tree: SettingsTree): 
 function describe(error: ErrorObject, wording: Wording, keys: KeyNames): Violation {
   const { names, rule, redacted, others = [] } = wording
   const leaf = keys.leafOf(names)
-  let note = togetherNote([names, ...others].map((each) => keys.keyOf(each)))
-  if (
-    error.keyword === 'type' &&
-    leaf !== undefined &&
-    /^-?\d+$/.test(leaf.value) &&
-    !Number.isSafeInteger(+leaf.value)
-  ) {
-    note = ` (an integer beyond 2^53 is read as a string)${note}`
-  }
+  const note = togetherNote([names, ...others].map((each) => keys.keyOf(each)))
   const subject = keys.nameOf(names)
   const texts = {
     message: `${subject} ${rule}${note}`,

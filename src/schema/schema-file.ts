@@ -5,6 +5,7 @@ import { dirname, relative, resolve, sep } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ValidateFunction } from 'ajv'
+import { stringifyExactJson } from '../base/encoding/exact-json.js'
 import { excerpt } from '../base/encoding/quoting.js'
 import { ruleLimits } from '../domain/rules/rule-limits.js'
 import { schemaBytesOf } from '../domain/rules/schema-bytes.js'
@@ -26,8 +27,9 @@ export async function compileSchemaFile(
   path: string,
   warn: Warn,
   readFile: ReadFile = readFromDisk,
+  { expands }: Pick<SchemaBundle, 'expands'> = {},
 ): Promise<ValidateFunction> {
-  return (await compileFile(path, warn, readFile)).validate
+  return (await compileFile(path, warn, readFile, expands)).validate
 }
 
 /**
@@ -45,7 +47,7 @@ export async function bundleSchemaFile(
   for (const folder of foldersAbove(resolve(path))) {
     const files = [...documents].map(([file, document]) => ({
       name: relative(folder, file).replaceAll(sep, '/'),
-      json: JSON.stringify(document),
+      json: stringifyExactJson(document),
     }))
     if (files.some(({ name }) => name.startsWith('../'))) continue
     checkLimits({ files }, path)
@@ -64,6 +66,7 @@ async function compileFile(
   path: string,
   warn: Warn,
   readFile: ReadFile,
+  expands?: boolean,
 ): Promise<{ validate: ValidateFunction; documents: ReadonlyMap<string, unknown> }> {
   const documents = new Map<string, unknown>()
   const read = async (location: URL): Promise<unknown> => {
@@ -77,7 +80,10 @@ async function compileFile(
     return readDocument(bytes, file)
   }
   const root = pathToFileURL(resolve(path))
-  return { validate: await compileSchema({ name: path, root, read, warn, isNew: true }), documents }
+  return {
+    validate: await compileSchema({ name: path, root, read, warn, expands, isNew: true }),
+    documents,
+  }
 }
 
 /** From the deepest up. */

@@ -2,12 +2,14 @@
 
 import { isUtf8 } from 'node:buffer'
 import { fromByteString } from '../base/encoding/bytes.js'
+import { mayHaveLargeNumber } from '../base/encoding/exact-json.js'
 import { quote } from '../base/encoding/quoting.js'
 import type { StoredSetting, Violation } from '../domain/rules/schema-checker.js'
 import { type ByteString, isTransferred } from '../transfer/index.js'
 import {
   describeProblems,
   isFolderMarker,
+  mayHaveSyntax,
   nestKeys,
   parseSetting,
   setField,
@@ -26,6 +28,8 @@ export type SettingsTree =
       readonly prefix: ByteString
       /** By name without the prefix. */
       readonly leaves: Map<string, CheckedEntry>
+      /** The leaves that may have a large number, binary data or a reference. */
+      readonly unusual: Map<string, CheckedEntry>
       readonly object: Fields
     }
   /** The keys do not form a tree. */
@@ -51,7 +55,10 @@ export function readTree(importPrefix: ByteString, entries: readonly CheckedEntr
   const { tree, problems } = nestKeys(
     Array.from(leaves, ([name, { value }]) => [name, settingOf(value)] as const),
   )
-  if (problems.length === 0) return { prefix, leaves, object: toObject(tree) }
+  if (problems.length === 0) {
+    const unusual = new Map(leaves.entries().filter(([, { value }]) => isUnusual(value)))
+    return { prefix, leaves, unusual, object: toObject(tree) }
+  }
   const [first = '', ...others] = problems.flatMap(({ keys }) => keys)
   const key = others.length === 0 ? leaves.get(first)?.key : undefined
   return { violation: { key, message: describeProblems(problems, textOf(prefix)) } }
@@ -75,6 +82,8 @@ export function setLeaf(tree: SettingsTree, setting: StoredSetting): boolean {
   if (isFolder) return false
   setField(parent, last, settingOf(value))
   tree.leaves.set(name, setting)
+  if (isUnusual(value)) tree.unusual.set(name, setting)
+  else tree.unusual.delete(name)
   return true
 }
 
@@ -84,6 +93,7 @@ export function removeLeaf(tree: SettingsTree, key: ByteString): boolean {
   const name = textOf(key.slice(tree.prefix.length))
   if (tree.leaves.get(name)?.key !== key) return false
   tree.leaves.delete(name)
+  tree.unusual.delete(name)
   removeField(tree.object, name.split('/'))
   return true
 }
@@ -97,7 +107,11 @@ function removeField(parent: Fields, [name = '', ...rest]: readonly string[]): v
 /** Most settings are ASCII, which needs no conversion. */
 const nonAscii = /[\x80-\xff]/
 
-function isText(bytes: ByteString): boolean {
+function isUnusual(value: ByteString): boolean {
+  return mayHaveLargeNumber.test(value) || mayHaveSyntax.test(value) || !isText(value)
+}
+
+export function isText(bytes: ByteString): boolean {
   return !nonAscii.test(bytes) || isUtf8(fromByteString(bytes))
 }
 

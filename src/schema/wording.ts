@@ -2,7 +2,15 @@
 
 import type { ErrorObject } from 'ajv'
 import { fieldOf, listOf, namesOf, type SchemaDocuments } from '../domain/rules/schema-documents.js'
-import { type Clause, clausesOf, isSame, jsonOf, predicateOf, typesOf } from './clauses.js'
+import {
+  argumentOf,
+  type Clause,
+  clausesOf,
+  isSame,
+  jsonOf,
+  predicateOf,
+  typesOf,
+} from './clauses.js'
 import type { Condition, Finding } from './findings.js'
 
 const maxAlternatives = 5
@@ -64,7 +72,10 @@ export function wordingOf(finding: Finding, context: WordingContext, isNested = 
   return wording
 }
 
-function simpleRule({ keyword, params, message }: ErrorObject, names: Names): Wording {
+function simpleRule(
+  { keyword, params, message, parentSchema }: ErrorObject,
+  names: Names,
+): Wording {
   const { missingProperty, additionalProperty, unevaluatedProperty, limit } = params
   const unwanted = additionalProperty ?? unevaluatedProperty
   if (missingProperty !== undefined)
@@ -79,7 +90,7 @@ function simpleRule({ keyword, params, message }: ErrorObject, names: Names): Wo
     case 'false schema':
       return { names, rule: 'is not allowed' }
     case 'const': {
-      const rule = `must be ${jsonOf(params.allowedValue)}`
+      const rule = `must be ${argumentOf(parentSchema, keyword)}`
       return { names, rule, redacted: 'must be the value that the schema specifies' }
     }
     case 'enum': {

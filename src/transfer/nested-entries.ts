@@ -1,3 +1,4 @@
+import { parseExactJson } from '../base/encoding/exact-json.js'
 import { Allowance, type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { encodeString } from './keys/index.js'
 import type { ByteString } from './stored-entry.js'
@@ -28,7 +29,7 @@ export function isFolder({ fields }: Mapping, typed: boolean): boolean {
 
 /** Converts a whole document to JavaScript values. */
 export function plainValue(root: Tree): unknown {
-  return JSON.parse(new Flattener(true).json(root, 1, root.line))
+  return parseExactJson(new Flattener(true).json(root, 1, root.line))
 }
 
 /** Checks the limits again, because aliases are expanded here. */

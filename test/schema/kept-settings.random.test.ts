@@ -29,7 +29,7 @@ function contentOf(tree: SettingsTree | undefined) {
   const leaves = tree.leaves
     .entries()
     .map(([name, { key, value }]) => [name, { key, value }] as const)
-  return { ...tree, leaves: new Map(leaves) }
+  return { ...tree, leaves: new Map(leaves), unusual: new Set(tree.unusual.keys()) }
 }
 
 test('edited settings equal those that are read whole', async () => {

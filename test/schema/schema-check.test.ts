@@ -40,8 +40,6 @@ test('reads the tree as client.config does', async () => {
   expect(await check(files, { '': '', 'folder/': '', a: 'text' })).toEqual([])
   expect(await check(files, { a: '\xff' })).toEqual(['line 1: "p/a" must be string or integer'])
   expect((await check(files, { a: '1', 'a/b': '1' }))[0]).toContain('"p/a", "p/a/b"')
-  const integers = { 's.json': { $schema, additionalProperties: { type: 'integer' } } }
-  expect((await check(integers, { a: '9007199254740993' }))[0]).toContain('beyond 2^53')
 })
 
 test('reads draft 4 from YAML', async () => {

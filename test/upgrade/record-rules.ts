@@ -1,4 +1,4 @@
-// Usage: npm run build && npx tsx test/upgrade/record-rules.ts
+// Usage: npm run build && npx tsx test/upgrade/record-rules.ts [2]
 // Records a killed member's data directory, a snapshot and a continuous backup, all with prefix
 // rules. The archive has approved and rejected writes before and after its second base.
 import { rejects } from 'node:assert/strict'
@@ -14,6 +14,7 @@ import { waitFor } from '../support/wait-for.js'
 import { packFixture } from './fixture.js'
 import { FixtureClient } from './fixture-client.js'
 
+const version = process.argv[2] ?? '1'
 await using folder = await temporaryFolder('fixture')
 const archive = `${folder.path}/archive`
 await using member = await startMember({
@@ -36,7 +37,7 @@ await client.put('shop/discount', '10')
 const json = '{"properties":{"discount":{"type":"integer","maximum":50}}}'
 await client.send(RulesService.change, {
   prefix: bytes('shop/'),
-  setSchema: { files: [{ name: 'shop.json', json }] },
+  setSchema: { files: [{ name: 'shop.json', json }], expands: version === '2' },
 })
 await setQuota(300)
 await client.put('shop/discount', '20')
@@ -59,4 +60,4 @@ await member.process.kill()
 for (const name of ['backup-seen.json', 'backup-urls.json']) {
   rmSync(`${folder.path}/data/${name}`, { force: true })
 }
-packFixture('rules-1', 'level', folder.path)
+packFixture(`rules-${version}`, 'level', folder.path)

@@ -20,9 +20,13 @@ const sources: Record<string, (folder: string) => Promise<unknown>> = {
   'a continuous backup': (folder) => restoreArchive(`${folder}/archive`, `${folder}/new`),
 }
 
-test.each(Object.entries(sources))('%s has its rules', async (name, prepare) => {
+const cases = Object.entries(sources).flatMap(([name, prepare]) =>
+  [1, 2].map((version) => [name, version, prepare] as const),
+)
+
+test.each(cases)('%s has its rules of version %i', async (name, version, prepare) => {
   await using folder = await temporaryFolder('upgrade')
-  unpackFixture('rules-1', 'level', folder.path)
+  unpackFixture(`rules-${version}`, 'level', folder.path)
   await prepare(folder.path)
   const dataDirectory = `${folder.path}/${name === 'a data directory' ? 'data' : 'new'}`
   await using server = await createMetastore({ dataDirectory, engine: 'level' })
@@ -31,6 +35,8 @@ test.each(Object.entries(sources))('%s has its rules', async (name, prepare) => 
   await expect(put('shop/discount', '500')).rejects.toMatchObject({ code: 'schema-violation' })
   expect(`${(await server.store.range({ key: bytes('shop/discount') })).kvs[0].value}`).toBe('30')
   await put('shop/discount', '40')
+  const [reference] = await Promise.allSettled([put('shop/discount', `\${DISCOUNT}`)])
+  expect(reference.status).toBe(version === 2 ? 'fulfilled' : 'rejected')
   await expect(put('data/a', 'x'.repeat(100))).rejects.toMatchObject({
     code: 'prefix-quota-exceeded',
   })

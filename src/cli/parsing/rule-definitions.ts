@@ -27,7 +27,11 @@ const schema = {
         'Fails, and lists the violations, if the stored settings do not match. Local files that ' +
         'the schema refers to are stored with it. Authentication requires the root role.',
       operands: [prefix, ['<file>', 'JSON Schema, as JSON or YAML', 'not-empty']],
-      flags: [allFlag, ...changeFlags],
+      flags: [
+        flag('--expand', 'Leave values with references to the services that expand them'),
+        allFlag,
+        ...changeFlags,
+      ],
     },
     {
       name: 'copy',

@@ -92,7 +92,7 @@ export const transferCommands = [
       ),
       flag(
         '--expand',
-        'Escape the quoted text of a .env file, for services that expand references',
+        'For services that expand references: escape the quoted text of a .env file, and let references pass --schema',
       ),
       flag(
         '--schema <file>',

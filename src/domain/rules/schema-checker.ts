@@ -4,6 +4,8 @@ import type { ByteString } from '../../base/encoding/byte-string.js'
 /** A JSON Schema with the files that it refers to, as `PrefixSchema` in `rules.proto`. */
 export interface SchemaBundle {
   readonly files: readonly { readonly name: string; readonly json: string }[]
+  /** Whether values with references are left to the instances that expand them. */
+  readonly expands?: boolean | undefined
 }
 
 /** A key that is neither leased nor bookkeeping. */
@@ -20,6 +22,11 @@ interface SchemaTarget {
   readonly schemaDigest: string
   /** Also fails with `invalid-rule` if the schema would not be enforced as written. */
   readonly isNew?: boolean
+  /**
+   * The keys that a write edits. The others may also match as 0.11.0 read them, with large integers
+   * as strings and binary data as objects. Undefined for a new schema.
+   */
+  readonly written?: readonly ByteString[] | undefined
 }
 
 export interface SchemaCheck extends SchemaTarget {

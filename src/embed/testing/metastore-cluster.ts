@@ -68,7 +68,14 @@ export class MetastoreCluster implements AsyncDisposable {
   #leaveClock = () => {}
 
   private constructor(size: number, ports: readonly number[], options: MetastoreClusterOptions) {
-    const { seed: _seed, schemas: _schemas, quotas: _quotas, clock, ...others } = options
+    const {
+      seed: _seed,
+      schemas: _schemas,
+      expandSchemas: _expand,
+      quotas: _quotas,
+      clock,
+      ...others
+    } = options
     this.#clock = clock
     this.#options = { ...testTimings, ...others }
     this.#seedData = new SeedData(options, configurationFrom({ ...testTimings, ...options }))

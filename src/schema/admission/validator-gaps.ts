@@ -130,8 +130,8 @@ function hasAny(schema: SchemaObject, keywords: ReadonlySet<string>): boolean {
   return Object.keys(schema).some((name) => keywords.has(name))
 }
 
-/** Whether neighboring numbers with as many digits read as the same double. */
+/** Whether neighboring numbers with as many digits read as the same double. Integers keep their digits. */
 function isInexact(value: unknown): boolean {
-  if (typeof value !== 'number' || Number.isSafeInteger(value)) return false
+  if (typeof value !== 'number' || Number.isInteger(value)) return false
   return Number(value.toPrecision(15)) !== value
 }

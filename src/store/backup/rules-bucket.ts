@@ -1,7 +1,7 @@
 import { MetastoreError, messageOf } from '../../base/errors/errors.js'
 import { currentFormat, newerFormatProblem } from '../../base/formats.js'
 import { ChangeRuleRequest, PrefixRule } from '../../wire/index.js'
-import { type CapturedContents, ruleRequestError } from '../mvcc/index.js'
+import { type CapturedContents, hasExpandingSchema, ruleRequestError } from '../mvcc/index.js'
 import type { BoltRow } from './bolt-writer.js'
 
 /**
@@ -17,7 +17,8 @@ const numberBytes = 8
 
 export function rowsOfRules({ rules, revision }: CapturedContents): BoltRow[] {
   const header = Buffer.alloc(3 * numberBytes)
-  for (const [at, value] of [currentFormat('backupRules'), revision, rules.length].entries()) {
+  const format = hasExpandingSchema(rules) ? currentFormat('backupRules') : 1
+  for (const [at, value] of [format, revision, rules.length].entries()) {
     header.writeBigUInt64BE(BigInt(value), at * numberBytes)
   }
   const rows = rules.map((rule) => ({

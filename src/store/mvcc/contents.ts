@@ -16,7 +16,7 @@ import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally, liveRows, storedChange } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
-import { chargesVersion, rulesVersion } from './release.js'
+import { chargesVersion, expandingSchemaVersion, rulesVersion } from './release.js'
 import { readAllInfo } from './revision-info/captured-info.js'
 import { RestoredInfo } from './revision-info/restored-info.js'
 import type { UncertainTimes } from './revision-info/uncertain-times.js'
@@ -44,7 +44,7 @@ import {
   tombstoneOf,
 } from './rows/rows.js'
 import { TableCensus, type TableSizes } from './rows/table-census.js'
-import type { Rule } from './rules/rule.js'
+import { hasExpandingSchema, type Rule } from './rules/rule.js'
 import { savedRule, stageRule } from './rules/rule-rows.js'
 import { type IndexFolder, SavedIndex } from './saved-index.js'
 import { type Usage, usageAt } from './space.js'
@@ -324,5 +324,8 @@ function needsOf(
   hasLeaseUsers: boolean,
 ): { readonly version: string; readonly rowFormat: number } | undefined {
   if (hasLeaseUsers) return { version: chargesVersion, rowFormat: rowFormats.withLeaseUsers }
+  if (hasExpandingSchema(rules)) {
+    return { version: expandingSchemaVersion, rowFormat: rowFormats.withExpandingSchemas }
+  }
   return rules.length > 0 ? { version: rulesVersion, rowFormat: rowFormats.withRules } : undefined
 }

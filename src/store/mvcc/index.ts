@@ -53,7 +53,7 @@ export type { RevisionGaps } from './rows/revision-gaps.js'
 export { snapshotMetadataRow } from './rows/rows.js'
 export { keepsLimit, ruleRequestError, withKeptLimit } from './rules/change-rule.js'
 export { countQuotaBytes } from './rules/quota-bytes.js'
-export type { Rule } from './rules/rule.js'
+export { hasExpandingSchema, type Rule } from './rules/rule.js'
 export type { Attempt, RuleTable } from './rules/rule-table.js'
 export {
   digestOfSchema,

@@ -49,6 +49,9 @@ export const chargesVersion = '0.12.0'
 /** Once the state requires this version, apply keeps the settings under a schema off leases. Its rollback can replace them. */
 export const leasedSettingsVersion = '0.12.0'
 
+/** The first version whose schemas can leave references to the instances. */
+export const expandingSchemaVersion = '0.12.0'
+
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(clusterVersionRow)?.toString()

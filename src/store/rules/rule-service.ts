@@ -68,6 +68,7 @@ export class RuleService implements StoreRules {
         RuleSummary.create({
           prefix: fromByteString(prefix),
           schemaBytes: schemaBytesOf(schema),
+          schemaExpands: schema?.expands ?? false,
           quota,
           usedBytes: withUsage && quota ? await this.#usage.current(prefix, options) : 0,
         }),
@@ -114,7 +115,10 @@ export class RuleService implements StoreRules {
     options: CallerOptions,
   ): Promise<ChangeRuleResponse> {
     const { node, state, proposer, ruleGate, versions } = this.#parts
-    const request = ChangeRuleRequest.create(init)
+    const { setExpandingSchema: expanding, ...given } = init
+    const request = ChangeRuleRequest.create(
+      expanding ? { ...given, setSchema: { ...expanding, expands: true } } : given,
+    )
     state.keyValues.auth.require(options.caller, 'root')
     const error = ruleRequestError(request)
     if (error !== undefined) throw error

@@ -105,11 +105,10 @@ export class SettingsChecks {
         if ((yield* readSettingChanges(reader, readable, since))?.size === 0) continue
       }
       const id = ++this.#lastId
-      const common = { prefix, schema, schemaDigest, id }
+      const written = [...edits.keys()]
+      const common = { prefix, schema, schemaDigest, id, written }
       const remembered =
-        edits.size > maxRememberedEdits
-          ? undefined
-          : { id, revision: plan.revision, keys: [...edits.keys()] }
+        edits.size > maxRememberedEdits ? undefined : { id, revision: plan.revision, keys: written }
       const last = readsAll ? undefined : this.#last.get(rule)
       const changes = last && (yield* readSettingChanges(reader, readable, { prefix, ...last }))
       if (last !== undefined && changes !== undefined) {

@@ -26,8 +26,8 @@ export { type Layer, mergeFlat, mergeNested } from './layered-entries.js'
 export { belongsTo, layerSettings } from './layers.js'
 export { propertyName } from './property-name.js'
 export { ExpansionError } from './reference-problems.js'
-export { escapeDollars, withFieldNamesOf } from './reference-syntax.js'
-export { type ExpandOptions, expandReferences } from './references.js'
+export { escapeDollars, partsOf, withFieldNamesOf } from './reference-syntax.js'
+export { type ExpandOptions, expandReferences, mayHaveSyntax } from './references.js'
 export {
   decodeValue,
   encodeString,

@@ -38,7 +38,7 @@ interface BadString {
 const maxBadStrings = 10_000
 
 /** JSON can also spell `$` and `{` as escapes. */
-const mayHaveSyntax = /\$\{|\\u00(?:24|7b)/i
+export const mayHaveSyntax = /\$\{|\\u00(?:24|7b)/i
 
 /**
  * Names are those of the variables that `run` would make of the layers.

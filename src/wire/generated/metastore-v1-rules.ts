@@ -7,12 +7,14 @@ import { ResponseHeader } from './etcdserverpb-header.js'
 
 export interface PrefixSchema {
   files: readonly SchemaFile[]
+  expands: boolean
 }
 
 export const PrefixSchema: MessageCodec<PrefixSchema> = {
   name: 'metastore.v1.PrefixSchema',
   create: (init = {}) => ({
     files: init.files ?? [],
+    expands: init.expands ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -26,6 +28,7 @@ export const PrefixSchema: MessageCodec<PrefixSchema> = {
 
 function readPrefixSchema(reader: Reader): PrefixSchema {
   const files: SchemaFile[] = []
+  let expands = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -35,16 +38,21 @@ function readPrefixSchema(reader: Reader): PrefixSchema {
         reader.leave(outer)
         break
       }
+      case 16:
+        expands = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
   }
   return {
     files,
+    expands,
   }
 }
 
 function writePrefixSchema(message: PrefixSchema, writer: Writer): void {
+  if (message.expands) writer.bool(16, message.expands)
   for (let index = message.files.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writeSchemaFile(message.files[index] as SchemaFile, writer)
@@ -354,6 +362,7 @@ export interface RuleSummary {
   schemaBytes: number
   quota: PrefixQuota | undefined
   usedBytes: number
+  schemaExpands: boolean
 }
 
 export const RuleSummary: MessageCodec<RuleSummary> = {
@@ -363,6 +372,7 @@ export const RuleSummary: MessageCodec<RuleSummary> = {
     schemaBytes: init.schemaBytes ?? 0,
     quota: init.quota,
     usedBytes: init.usedBytes ?? 0,
+    schemaExpands: init.schemaExpands ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -379,6 +389,7 @@ function readRuleSummary(reader: Reader): RuleSummary {
   let schemaBytes = 0
   let quota: PrefixQuota | undefined
   let usedBytes = 0
+  let schemaExpands = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -398,6 +409,9 @@ function readRuleSummary(reader: Reader): RuleSummary {
       case 32:
         usedBytes = reader.int64()
         break
+      case 40:
+        schemaExpands = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -407,10 +421,12 @@ function readRuleSummary(reader: Reader): RuleSummary {
     schemaBytes,
     quota,
     usedBytes,
+    schemaExpands,
   }
 }
 
 function writeRuleSummary(message: RuleSummary, writer: Writer): void {
+  if (message.schemaExpands) writer.bool(40, message.schemaExpands)
   if (message.usedBytes !== 0) writer.int64(32, message.usedBytes)
   if (message.quota !== undefined) {
     const mark = writer.mark()
@@ -531,6 +547,7 @@ export interface ChangeRuleRequest {
   removeSchema: boolean | undefined
   setQuota: PrefixQuota | undefined
   removeQuota: boolean | undefined
+  setExpandingSchema: PrefixSchema | undefined
   keepBytes: boolean
   keepWritesPerSecond: boolean
 }
@@ -543,6 +560,7 @@ export const ChangeRuleRequest: MessageCodec<ChangeRuleRequest> = {
     removeSchema: init.removeSchema,
     setQuota: init.setQuota,
     removeQuota: init.removeQuota,
+    setExpandingSchema: init.setExpandingSchema,
     keepBytes: init.keepBytes ?? false,
     keepWritesPerSecond: init.keepWritesPerSecond ?? false,
   }),
@@ -562,6 +580,7 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
   let removeSchema: boolean | undefined
   let setQuota: PrefixQuota | undefined
   let removeQuota: boolean | undefined
+  let setExpandingSchema: PrefixSchema | undefined
   let keepBytes = false
   let keepWritesPerSecond = false
   while (reader.more()) {
@@ -577,6 +596,7 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
         removeSchema = undefined
         setQuota = undefined
         removeQuota = undefined
+        setExpandingSchema = undefined
         reader.leave(outer)
         break
       }
@@ -585,6 +605,7 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
         setSchema = undefined
         setQuota = undefined
         removeQuota = undefined
+        setExpandingSchema = undefined
         break
       case 34: {
         const outer = reader.enter()
@@ -593,6 +614,7 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
         setSchema = undefined
         removeSchema = undefined
         removeQuota = undefined
+        setExpandingSchema = undefined
         reader.leave(outer)
         break
       }
@@ -601,7 +623,19 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
         setSchema = undefined
         removeSchema = undefined
         setQuota = undefined
+        setExpandingSchema = undefined
         break
+      case 66: {
+        const outer = reader.enter()
+        reader.once(setExpandingSchema)
+        setExpandingSchema = readPrefixSchema(reader)
+        setSchema = undefined
+        removeSchema = undefined
+        setQuota = undefined
+        removeQuota = undefined
+        reader.leave(outer)
+        break
+      }
       case 48:
         keepBytes = reader.bool()
         break
@@ -618,12 +652,18 @@ function readChangeRuleRequest(reader: Reader): ChangeRuleRequest {
     removeSchema,
     setQuota,
     removeQuota,
+    setExpandingSchema,
     keepBytes,
     keepWritesPerSecond,
   }
 }
 
 function writeChangeRuleRequest(message: ChangeRuleRequest, writer: Writer): void {
+  if (message.setExpandingSchema !== undefined) {
+    const mark = writer.mark()
+    writePrefixSchema(message.setExpandingSchema, writer)
+    writer.message(66, mark)
+  }
   if (message.keepWritesPerSecond) writer.bool(56, message.keepWritesPerSecond)
   if (message.keepBytes) writer.bool(48, message.keepBytes)
   if (message.removeQuota !== undefined) writer.bool(40, message.removeQuota)

@@ -43,7 +43,7 @@ test.each([
   [setting({ discriminator: { propertyName: 'kind' } }), 'selects no schema'],
   [setting({ pattern: '^[[:alpha:]]+$' }), 'POSIX class'],
   [{ patternProperties: { '\\Aa\\z': false } }, 'write "^a$"'],
-  [setting({ maximum: 2 ** 63 }), 'cannot be compared exactly'],
+  [setting({ maximum: 1 / 3 }), 'cannot be compared exactly'],
   [{ $dynamicAnchor: 'n', ...setting({ $dynamicRef: '#n' }) }, '"$dynamicRef" is not enforced'],
   [{ ...draft2019, ...setting({ $recursiveRef: '#' }) }, '"$recursiveRef" is not enforced'],
   [{ anyOf: [setting({})], unevaluatedProperties: false }, 'not enforced with branches'],

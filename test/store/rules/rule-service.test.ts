@@ -107,6 +107,23 @@ test.each([
   expect(required.has('0.12.0')).toBe(isKeptByApply)
 })
 
+test('a schema that expands needs 0.12.0 on every member', async () => {
+  await using started = await startWithRules(3, {}, '0.11.0')
+  const [store] = started.cluster.all() as [Store]
+  const changed = store.rules.change({ prefix, setExpandingSchema: schemaOf(shop) })
+  expect(await rejection(started.wait(changed))).toBe('not-capable')
+})
+
+test('a schema defers references until it is set again without expanding', async () => {
+  await using started = await startWithRules(1)
+  const { leader: store, wait } = started
+  await wait(store.rules.change({ prefix, setExpandingSchema: schemaOf(shop) }))
+  expect((await wait(store.rules.list({}))).rules).toMatchObject([{ schemaExpands: true }])
+  await wait(put(store, 'shop/discount', `\${DISCOUNT}`))
+  expect(await rejection(wait(setSchema(store, 'shop/', shop)))).toBe('schema-violation')
+  expect(await rejection(wait(put(store, 'shop/discount', '500')))).toBe('schema-violation')
+})
+
 test('only root changes rules, and others see those of the prefixes that they may read', async () => {
   await using started = await startWithRules(1)
   const { leader: store, wait, checkerOf } = started

@@ -1,4 +1,5 @@
 import { fromByteString, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
+import { parsePrintableJson } from '../../../base/encoding/exact-json.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { changeRule, getSchema, listRules, type RemoteStore } from '../../../client/index.js'
@@ -38,7 +39,8 @@ export async function setSchema(
   const warn = (text: string) => printProblem(process.stderr, `warning: ${text}`)
   const files = [...(await bundleSchemaFile(command.operands[1] ?? '', warn)).files]
   const subject = `the schema of ${quote(name)}`
-  const fields = { prefix: name, files: files.map((file) => file.name) }
+  const expands = command.flags.expand
+  const fields = { prefix: name, files: files.map((file) => file.name), ...expandField(expands) }
   await withStore(command, process, async (store) => {
     if (await isEmpty(store, name)) warn(`${quote(name)} has no keys; check the prefix for a typo`)
     const warnOfLeases = async (): Promise<void> => {
@@ -47,16 +49,20 @@ export async function setSchema(
         warn(`${describeLeasedSettings({ prefix, keys })}. ${advise('detach-setting')}`)
     }
     if (command.flags['dry-run']) {
-      await checkStoredSettings(store, name, { files })
+      await checkStoredSettings(store, name, { files, expands })
       await warnOfLeases()
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
-    await changeRule(store, { prefix, setSchema: { files } }, { reason }).catch((error) =>
+    await changeRule(store, { prefix, setSchema: { files, expands } }, { reason }).catch((error) =>
       listViolations(error, name),
     )
     await warnOfLeases()
     return printResult([`Set ${subject}`], fields, command, process)
   })
+}
+
+function expandField(expands: boolean): { expand?: true } {
+  return expands ? { expand: true } : {}
 }
 
 /** Checks the settings as the server would before it stores the schema. */
@@ -118,7 +124,11 @@ export function copySchema(
   const subject = `the schema of ${quote(name)}`
   return withStore(command, process, async (store) => {
     const schema = await getSchema(store, Buffer.from(source))
-    const fields = { prefix: name, files: schema.files.map((file) => file.name) }
+    const fields = {
+      prefix: name,
+      files: schema.files.map((file) => file.name),
+      ...expandField(schema.expands),
+    }
     if (command.flags['dry-run']) {
       await checkStoredSettings(store, name, schema)
       return printPreview({ action: `set ${subject}`, fields }, command, process)
@@ -138,9 +148,17 @@ export function printSchema(
   const name = folderOf(command.operands[0] ?? '')
   return withStore(command, process, async (store) => {
     const stored = await getSchema(store, Buffer.from(name))
-    const files = stored.files.map(({ name, json }) => ({ name, schema: JSON.parse(json) }))
+    const files = stored.files.map(({ name, json }) => ({ name, schema: parsePrintableJson(json) }))
     const lines = JSON.stringify(files[0]?.schema, undefined, 2).split('\n')
-    await printResult(lines, { prefix: name, files }, command, process)
+    await printResult(
+      lines,
+      { prefix: name, files, ...expandField(stored.expands) },
+      command,
+      process,
+    )
+    if (stored.expands && !command.flags.json) {
+      printProblem(process.stderr, 'the schema was set with --expand')
+    }
     if (files.length > 1 && !command.flags.json) {
       const others = counted(files.length - 1, 'other file')
       printProblem(process.stderr, `the schema refers to ${others}; --json prints all of them`)
@@ -157,11 +175,12 @@ export function listSchemas(
     const rules = (await listRules(store)).filter(({ schemaBytes }) => schemaBytes > 0)
     const rows = rules.map((each) => [
       describeKey(toByteString(each.prefix)),
-      formatSize(each.schemaBytes),
+      formatSize(each.schemaBytes) + (each.schemaExpands ? ' (--expand)' : ''),
     ])
     const json = rules.map((each) => ({
       ...dataField('prefix', each.prefix),
       bytes: each.schemaBytes,
+      ...expandField(each.schemaExpands),
     }))
     await printResult(formatTable([['PREFIX', 'SIZE'], ...rows]), json, command, process)
   })

@@ -37,8 +37,15 @@ export async function checkPrefixes(
     for (const prefix of prefixes) {
       const schema = await schemaOf(prefix)
       const settings = await settingsAfter(store, prefix, write ?? { changes: [] })
+      const written = write?.changes.map(({ key }) => key)
       // Each schema is used once, so its prefix identifies it.
-      const verdict = await checker.check({ prefix, schema, schemaDigest: prefix, settings })
+      const verdict = await checker.check({
+        prefix,
+        schema,
+        schemaDigest: prefix,
+        settings,
+        written,
+      })
       // Only a write needs to tell its own keys from stored ones.
       if (verdict.count > 0)
         return { prefix, problems: problemLines(verdict, write ? settings : []) }

@@ -7,6 +7,7 @@ import { type RangeStore, readPrefix, transferStoreOf } from '../../../client/st
 import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { documentsOf } from '../../../schema/compiled-documents.js'
+import type { ReadingOptions } from '../../../schema/reread-values.js'
 import { schemaProblems } from '../../../schema/schema-check.js'
 import {
   concernsImport,
@@ -150,11 +151,15 @@ class ImportRun {
     return file
   }
 
+  get #reading(): ReadingOptions {
+    return { expands: this.#flags.expand }
+  }
+
   async readSchema(): Promise<ValidateFunction | undefined> {
     const path = this.#flags.schema
     if (path === undefined) return undefined
     const { compileSchemaFile } = await import('../../../schema/index.js')
-    return compileSchemaFile(path, (message) => this.#warn(message))
+    return compileSchemaFile(path, (message) => this.#warn(message), undefined, this.#reading)
   }
 
   /** Returns the exit code. */
@@ -181,7 +186,8 @@ class ImportRun {
     const kept = schema ? keptEntries(current, plan) : []
     if (schema) {
       const entries = [...kept, ...importedEntries(file, plan)]
-      rejectProblems('the schema', schemaProblems(schema, file.prefix ?? '', entries))
+      const problems = schemaProblems(schema, file.prefix ?? '', entries, this.#reading)
+      rejectProblems('the schema', problems)
     }
     const mismatch = await findMismatch(store, { changes: plan.changes, file })
     if (mismatch) rejectProblems(mismatch.name, mismatch.problems)
@@ -212,7 +218,7 @@ class ImportRun {
         signal,
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })
-      if (schema) await validateWritten(schema, store, plan, prefix ?? '', written)
+      if (schema) await validateWritten(schema, store, plan, prefix ?? '', written, this.#reading)
     }
     // JSON is one document, so it comes after the wait.
     if (!this.#wait || !this.#flags.json) await this.#print(plan, written)
@@ -348,6 +354,7 @@ async function validateWritten(
   plan: ImportPlan,
   prefix: string,
   revision: number,
+  reading: ReadingOptions,
 ): Promise<void> {
   const pages: (readonly StoredEntry[])[] = []
   const outcome = `the file was imported (revision ${revision}), but`
@@ -356,7 +363,12 @@ async function validateWritten(
   } catch (error) {
     throw new Error(`${outcome} reading it back failed: ${messageOf(error)}`, { cause: error })
   }
-  const problems = schemaProblems(schema, prefix, pages.flat().filter(concernsImport(plan)))
+  const problems = schemaProblems(
+    schema,
+    prefix,
+    pages.flat().filter(concernsImport(plan)),
+    reading,
+  )
   if (problems.length === 0) return
   const summary = `${outcome} another client changed the prefix, which no longer matches the schema`
   throw new Error([summary, ...problems].join('\n'))

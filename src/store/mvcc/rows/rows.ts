@@ -186,6 +186,7 @@ export const rowFormats = {
   withGlitches: 5,
   withRules: 6,
   withLeaseUsers: 7,
+  withExpandingSchemas: 7,
 } as const
 const newestFormat = currentFormat('rows')
 

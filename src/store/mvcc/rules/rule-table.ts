@@ -9,7 +9,7 @@ import type {
 import { rollbackOf } from '../commands/command-rules.js'
 import { spanOf } from '../reads/key-reader.js'
 import type { Stage } from '../writes/stage.js'
-import { byteLimitOf, type Rule } from './rule.js'
+import { byteLimitOf, hasExpandingSchema, type Rule } from './rule.js'
 import { byPrefix, noRules, RuleIndex } from './rule-index.js'
 import { type StoredRules, stageRule } from './rule-rows.js'
 
@@ -32,6 +32,7 @@ export class RuleTable {
   #rules = new Map<ByteString, Rule>()
   #index = new RuleIndex(noRules)
   #hasHadRules = false
+  #hasExpandingSchema = false
   /** A cache, which differs between members. It lacks the prefixes that have not been counted. */
   readonly #uses = new Map<ByteString, Use>()
   #onAttempt: ((attempt: Attempt) => void) | undefined
@@ -46,6 +47,10 @@ export class RuleTable {
     return this.#hasHadRules
   }
 
+  get hasExpandingSchema(): boolean {
+    return this.#hasExpandingSchema
+  }
+
   get(prefix: ByteString): Rule | undefined {
     return this.#rules.get(prefix)
   }
@@ -54,6 +59,7 @@ export class RuleTable {
     this.#rules = new Map(rules.map((rule) => [rule.prefix, rule]))
     this.#index = new RuleIndex(rules)
     this.#hasHadRules = hasHadRules
+    this.#hasExpandingSchema = hasExpandingSchema(rules)
     this.#uses.clear()
   }
 
@@ -65,6 +71,7 @@ export class RuleTable {
     else this.#rules.set(prefix, rule)
     this.#index = new RuleIndex(this.#rules.values())
     this.#hasHadRules = true
+    this.#hasExpandingSchema = hasExpandingSchema(this.all)
     if (byteLimitOf(rule) === 0) this.#uses.delete(prefix)
   }
 

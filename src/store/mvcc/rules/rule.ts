@@ -16,6 +16,11 @@ export interface Rule {
   readonly quota: PrefixQuota | undefined
 }
 
+/** Whether 0.11.0 would enforce one of the rules differently. */
+export function hasExpandingSchema(rules: readonly Partial<Pick<Rule, 'schema'>>[]): boolean {
+  return rules.some(({ schema }) => schema?.expands)
+}
+
 /** Returns 0 if the rule does not limit bytes. */
 export function byteLimitOf(rule: Rule | undefined): number {
   return rule?.quota?.bytes ?? 0

@@ -145,10 +145,10 @@ export function digestOfSettings(settings: readonly StoredSetting[]): Buffer {
 }
 
 /** A hexadecimal SHA-256 of the files' names and contents. */
-export function digestOfSchema({ files }: PrefixSchema): string {
+export function digestOfSchema({ files, expands }: PrefixSchema): string {
   const hash = new FieldHash()
   for (const { name, json } of files) {
     hash.add(toByteString(Buffer.from(name))).add(toByteString(Buffer.from(json)))
   }
-  return hash.digest().toString('hex')
+  return hash.digest().toString('hex') + (expands ? '+expands' : '')
 }

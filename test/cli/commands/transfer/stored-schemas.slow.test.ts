@@ -128,3 +128,22 @@ test('mv leaves no rule behind, and its commands move them', async () => {
   await client.put('new/a/b', '1')
   expect(await cli('mv new/a/ new/b/ --yes')).toMatchObject({ code: 0 })
 })
+
+test('--expand leaves a reference to the instance, and a copied schema keeps that', async () => {
+  const { client, run, cli } = await start({ expandSchemas: true })
+  await client.put('app/shop/discount', `\${DISCOUNT}`)
+  await using folder = await temporaryFolder('schema')
+  const file = `${folder.path}/s.yaml`
+  writeFileSync(file, 'properties: { port: { type: integer, maximum: 9223372036854775807 } }')
+  const settings = `port: \${OTHER}\nother: many`
+  expect((await run(`--prefix a/ --schema ${file}`, settings)).err).toContain('must be integer')
+  expect(await run(`--prefix a/ --schema ${file} --expand`, settings)).toMatchObject({ code: 0 })
+  expect((await cli(`schema set a/ ${file} --dry-run`)).err).toContain('must be integer')
+  for (const line of [`set a/ ${file} --expand --dry-run`, `set a/ ${file} --expand`, 'copy a/ b/'])
+    expect(await cli(`schema ${line}`)).toMatchObject({ code: 0 })
+  expect((await cli('schema list')).out).toMatch(/^b\/ .*--expand/m)
+  expect((await cli('schema get b/ --json')).out).toMatch(/9223372036854775807.*"expand":true/)
+  expect(await run('--prefix b/', settings)).toMatchObject({ code: 0 })
+  const instance = await cli(`run --prefix b/ --expand --schema ${file} -- true`)
+  expect(instance.err).toContain('"b/port" must be integer')
+})
