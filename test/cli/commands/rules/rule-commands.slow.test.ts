@@ -263,12 +263,12 @@ test('a change that the stored schema rejects fails its dry run, and says that n
     ['undo 3', 'must be <= 50'],
     ['rollback shop/ --to 2 --json', 'must be <= 50'],
     ['cp big/ shop/', 'must be <= 50'],
-    ['mv shop/ new/', 'is required'],
+    ['mv shop/n new/n', 'is required'],
   ]) {
     const { code, err } = await run(`${line} --dry-run`)
     expect([code, err], line).toEqual([1, expect.stringContaining(`"shop/n" ${problem}`)])
   }
-  for (const line of ['undo 3', 'rollback shop/ --to 2', 'cp big/ shop/', 'mv shop/ new/']) {
+  for (const line of ['undo 3', 'rollback shop/ --to 2', 'cp big/ shop/', 'mv shop/n new/n']) {
     expect((await run(`${line} --yes`)).err, line).toMatch(/"shop\/n" .*\n.*nothing was changed\n$/)
   }
   for (const line of ['put shop/n 6', 'del big/ --prefix', 'cp small/ shop/']) {

@@ -199,12 +199,13 @@ test('keeps types by default, and takes stored text with --typed=false', async (
   expect((await run('export a/ --format env --typed=maybe')).code).toBe(2)
 })
 
-test('a schema checks the stored value that a file without types leaves in place', async () => {
-  const { run, put, schema } = await startWithLease()
+test('a file without types corrects a stored type that the schema forbids', async () => {
+  const { run, put, values, schema } = await startWithLease()
   const load = () => run(`import - --format env --prefix a/ --schema ${schema}`, 'port=80')
   expect((await load()).code).toBe(0)
   await put('a/port', '"80"')
-  expect((await load()).err).toContain('"a/port" must be integer')
+  expect((await load()).code).toBe(0)
+  expect(await values()).toMatchObject({ 'a/port': '80' })
 })
 
 test('rejects keys that a service could not nest', async () => {
@@ -267,7 +268,7 @@ test('validates the file with the keys that stay, and reports drift', async () =
   expect((await load('--typed')).err).toContain('stored key "a/host" must be string')
   await put('a/host', 'db')
   expect((await load('--json', 'pin: 1')).err).toContain('line 1: "a/pin" must be string')
-  expect((await load('--format env', 'pin=1')).err).toContain('add --typed')
+  expect((await load('--format env --dry-run', 'pin=1')).code).toBe(0)
   expect((await load('--format env --typed --dry-run', 'pin=1')).code).toBe(0)
   expect((await load('--typed --prune')).err).toContain('"a/host" is required')
   expect((await load('--typed --dry-run --exit-code', 'pin: 1')).code).toBe(1)
