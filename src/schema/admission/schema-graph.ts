@@ -85,7 +85,7 @@ export class SchemaGraph {
     const pending = new Map<object, Place>([[schema, { file, pointer: '', base: uri }]])
     for (const [value, outer] of pending) {
       const { [idKeyword]: id, $anchor, $dynamicAnchor } = value as SchemaObject
-      const identified = typeof id === 'string' ? URL.parse(id, outer.base)?.href : undefined
+      const identified = typeof id === 'string' ? absolute(id, outer.base) : undefined
       const base = identified?.replace(/#.*/, '') ?? outer.base
       if (identified !== undefined) this.#byUri.getOrInsert(identified.replace(/#$/, ''), value)
       for (const anchor of [$anchor, $dynamicAnchor]) {
@@ -113,7 +113,7 @@ export class SchemaGraph {
   }
 
   #resolve(reference: string, base: string): unknown {
-    const [resource = '', fragment = ''] = URL.parse(reference, base)?.href.split('#') ?? []
+    const [resource = '', fragment = ''] = absolute(reference, base)?.split('#') ?? []
     if (/^[^/]/.test(fragment)) return this.#byUri.get(`${resource}#${fragment}`)
     let value = this.#byUri.get(resource)
     // Ajv reads "#/" as "#".
@@ -124,6 +124,14 @@ export class SchemaGraph {
       if (typeof value === 'object') this.#referenced.add(value)
     }
     return value
+  }
+}
+
+function absolute(reference: string, base: string): string | undefined {
+  try {
+    return new URL(reference, base).href
+  } catch {
+    return undefined
   }
 }
 

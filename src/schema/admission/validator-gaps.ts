@@ -10,6 +10,8 @@ const inPlace = words('$ref allOf').union(conditionals)
 /** These apply one subschema to several values. */
 const loops = words(`additionalItems additionalProperties contains items patternProperties
   unevaluatedItems unevaluatedProperties`)
+/** Rust's schemars writes these. Ajv checks only int32 and int64. */
+const integerFormat = /^(?:uint(?:8|16|32|64)?|int(?:8|16)?)$/
 const comparisons = words('const enum exclusiveMaximum exclusiveMinimum maximum minimum')
 
 /** Ajv's record of what was evaluated is right only if it is known before validation. */
@@ -65,8 +67,12 @@ export class ValidatorGaps {
   }
 
   /** Beside a pattern, as Zod writes them, these only name what the pattern checks. */
-  *#formatProblems({ format, pattern, contentEncoding }: SchemaObject): Iterable<string> {
+  *#formatProblems(schema: SchemaObject): Iterable<string> {
+    const { format, pattern, contentEncoding } = schema
     if (pattern !== undefined) return
+    if (typeof format === 'string' && integerFormat.test(format)) {
+      return yield* rangeProblems(format, schema)
+    }
     // Ajv's check of "byte" accepts any text that has one valid or empty line.
     if (typeof format === 'string' && (format === 'byte' || !this.#knowsFormat(format))) {
       yield `the format ${quote(format)} is not enforced; add a "pattern", or rename "format" to "x-format"`
@@ -110,6 +116,21 @@ function* uncheckedKeywords(schema: SchemaObject): Iterable<string> {
   if ('discriminator' in schema && !('oneOf' in schema || 'anyOf' in schema)) {
     yield '"discriminator" selects no schema; list the alternatives under "oneOf", or remove it'
   }
+}
+
+/** Such a format only names the range that the bounds enforce. */
+function* rangeProblems(format: string, { minimum, maximum }: SchemaObject): Iterable<string> {
+  const bits = Number(format.replace(/\D+/, '') || 64)
+  const least = format.startsWith('u') ? 0 : -(2 ** (bits - 1))
+  const missing = Object.entries({ minimum: least, maximum: least + 2 ** bits - 1 })
+    .filter(([, bound]) => Number.isSafeInteger(bound))
+    .filter(
+      ([name, bound]) =>
+        !(name === 'minimum' ? Number(minimum) >= bound : Number(maximum) <= bound),
+    )
+    .map(([name, bound]) => `"${name}": ${bound}`)
+  if (missing.length > 0)
+    yield `the format "${format}" is not enforced; set ${missing.join(' and ')}`
 }
 
 function* nameProblems(schema: SchemaObject): Iterable<string> {

@@ -2,6 +2,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import type { Caller } from '../../../src/base/caller.js'
 import { MetastoreError } from '../../../src/base/errors/errors.js'
+import { pause } from '../../../src/base/time/clock.js'
 import { RuleGate } from '../../../src/store/rules/rule-gate.js'
 import { isAtRevision, PutRequest, RequestOp, TxnRequest } from '../../../src/wire/index.js'
 import { bytes, deleteOp, putOp, rejection } from '../../support/requests.js'
@@ -155,6 +156,9 @@ describe('a schema', () => {
     const follower = await cluster.follower()
     await wait(setSchema(leader, 'shop/', shop))
     const checker = checkerOf(follower)
+    // The follower reviews a stored schema once, which is no race.
+    await wait(pause(cluster.clock, 1000))
+    checker.checks = 0
     checker.before = () => put(leader, 'shop/a', `${checker.checks}`)
     expect(await rejection(wait(put(follower, 'shop/b', '1')))).toBe('schema-conflict')
     expect(await wait(keysOf(follower))).toEqual(['shop/a=20'])
