@@ -13,12 +13,12 @@ const report = {
 const reportPrefix = bytes('shop/live/')
 
 /** `key` was 5 at revision 2, and is 95 since revision 3. Not a byte is left in the quota. */
-async function startFull(members = 1, version?: string) {
+async function startFull(members = 1, version?: string, hasSchema = true) {
   const started = await startWithRules(members, {}, version)
   const { cluster, wait } = started
   const store = cluster.store(1n)
   for (const value of ['5', '95']) await wait(put(store, `${key}`, value))
-  await wait(setSchema(store, 'shop/settings/', {}))
+  if (hasSchema) await wait(setSchema(store, 'shop/settings/', {}))
   await wait(setQuota(store, 'shop/', { bytes: 2 * (256 + key.length) + 3 }))
   const { id: lease } = await wait(store.leaseGrant({ ttl: 600 }))
   const importing = (isUndo: boolean, change: Partial<KeyChange>) =>
@@ -46,7 +46,8 @@ test.each(['rollback', 'undo', 'state', 'report'] as const)(
 )
 
 test('other writes get no margin, and only its use rules out a downgrade', async () => {
-  await using started = await startFull()
+  // Setting a schema rules it out too.
+  await using started = await startFull(1, undefined, false)
   const { store, wait, lease, importing, writes, required } = started
   for (const write of [
     () => put(store, `${key}`, '5'),
