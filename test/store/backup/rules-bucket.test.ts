@@ -55,18 +55,29 @@ test('rules are dropped once etcd has used the database', async () => {
   expect(await rulesIn(file)).toEqual([])
 })
 
+test.each([
+  [false, 1],
+  [true, 2],
+])('with expands %s, the bucket has format %i', async (expands, format) => {
+  const contents = (await shopState()).capture(noPause)
+  const rules = contents.rules.map((rule) => ({ ...rule, schema: { ...schemaOf('{}'), expands } }))
+  const rows = rowsOfRules({ ...contents, rules })
+  expect(rows[0]?.value[7]).toBe(format)
+  expect(rulesOfRows(rows, contents.revision)).toMatchObject([{ schema: { expands } }])
+})
+
 test('damaged rules and a later format are rejected', async () => {
   const contents = (await shopState()).capture(noPause)
   const [header, row] = rowsOfRules(contents) as [BoltRow, BoltRow]
   const empty = PrefixRule.encode(PrefixRule.create({ prefix: Buffer.from('shop/') }))
-  const later = Buffer.from(header.value).fill(2, 7, 8)
+  const later = Buffer.from(header.value).fill(3, 7, 8)
   for (const [rows, problem] of [
     [[row], 'the header is missing'],
     [[header], 'found 0 of 1'],
     [[header, { ...row, value: row.value.subarray(0, 12) }], 'damaged prefix rules'],
     [[header, { ...row, key: Buffer.from('rule:a/') }], 'another prefix'],
     [[header, { ...row, value: empty }], 'invalid rule'],
-    [[{ ...header, value: later }, row], 'backup rules format 2'],
+    [[{ ...header, value: later }, row], 'backup rules format 3'],
   ] as const) {
     expect(() => rulesOfRows(rows, contents.revision)).toThrow(problem)
   }
