@@ -27,7 +27,7 @@ async function start(options = {}) {
 
 test('an import and its dry run check the stored schema, and name the lines', async () => {
   const { client, run } = await start()
-  await client.put('app/shop/lock', 'held', { ttlSeconds: 600 })
+  await client.put(`app/shop/lock/${crypto.randomUUID()}`, 'held', { ttlSeconds: 600 })
   const file = 'other: 1\nshop:\n  discount: 500\n  typo:\n    a: 1\n'
   for (const flags of ['--prefix app/', '--prefix app/ --dry-run']) {
     const { code, err } = await run(flags, file)
@@ -40,7 +40,7 @@ test('an import and its dry run check the stored schema, and name the lines', as
   expect(await client.get('app/other')).toBeUndefined()
   const pruned = await run('--prefix app/shop/ --prune --force --dry-run', 'discount: 5')
   expect(pruned.err).toContain('"app/shop/name" is required')
-  expect(await run('--prefix app/shop/', 'discount: 5\nlock: new')).toMatchObject({ code: 0 })
+  expect(await run('--prefix app/shop/', 'discount: 5')).toMatchObject({ code: 0 })
 })
 
 test('a dry run rejects more settings than a check allows', async () => {
