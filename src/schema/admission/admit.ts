@@ -3,6 +3,7 @@
 
 import type { Ajv } from 'ajv'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { RootProblems } from './root-problems.js'
 import { type CompiledFile, SchemaGraph } from './schema-graph.js'
 import { StrictKeywords } from './strict-keywords.js'
 import { ValidatorGaps } from './validator-gaps.js'
@@ -36,6 +37,7 @@ function* problemsOf({ documents, draft, strict }: Candidate): Generator<string>
   const draftName = isGuessed ? `${draft}, which an old-style keyword selects,` : draft
   const keywords = new StrictKeywords(strict, draftName)
   const gaps = new ValidatorGaps(graph, (format) => keywords.knowsFormat(format))
+  const roots = new RootProblems(graph, documents[0]?.schema ?? {})
   const schemas = new Set(graph.schemas)
   // A file of definitions is no schema itself, but declares their draft.
   for (const schema of schemas.union(new Set(documents.map((each) => each.schema)))) {
@@ -53,5 +55,6 @@ function* problemsOf({ documents, draft, strict }: Candidate): Generator<string>
       yield `${place} ${problem}`
     }
     for (const problem of gaps.problems(schema)) yield `${place} ${problem}`
+    for (const problem of roots.problems(schema)) yield `${place} ${problem}`
   }
 }

@@ -138,3 +138,7 @@ function absolute(reference: string, base: string): string | undefined {
 export function isObject(value: unknown): value is SchemaObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
+
+export function namesIn(map: unknown): string[] {
+  return isObject(map) ? Object.keys(map) : []
+}

@@ -2,7 +2,7 @@
 
 import { quote } from '../../base/encoding/quoting.js'
 import { patternProblem } from './pattern-problem.js'
-import { isObject, type SchemaGraph, type SchemaObject, words } from './schema-graph.js'
+import { isObject, namesIn, type SchemaGraph, type SchemaObject, words } from './schema-graph.js'
 
 const conditionals = words('anyOf dependencies dependentSchemas else if oneOf then')
 /** These apply their subschemas to the same value. */
@@ -141,10 +141,6 @@ function* nameProblems(schema: SchemaObject): Iterable<string> {
   if (isObject(schema.properties) && schema.properties.additionalProperties === false) {
     yield '"additionalProperties" under "properties" is the name of a setting; move it up one level'
   }
-}
-
-function namesIn(map: unknown): string[] {
-  return isObject(map) ? Object.keys(map) : []
 }
 
 function hasAny(schema: SchemaObject, keywords: ReadonlySet<string>): boolean {

@@ -53,6 +53,11 @@ test.each([
   [{ allOf: [{ contains: {} }], unevaluatedItems: false }, 'with "contains"'],
   [{ items: { contains: { const: 1 } } }, 'add "minItems": 1'],
   [{ properties: JSON.parse('{"__proto__":false}') }, '"__proto__" under "properties"'],
+  [{ properties: { 'db/port': {} } }, 'at #: "db/port" matches no setting'],
+  [{ patternProperties: { '^db/': {} } }, '"^db/" matches no setting'],
+  [{ $ref: '#/$defs/a', $defs: { a: { properties: { 'db/port': {} } } } }, 'at #/$defs/a: "db/'],
+  [{ ...draft7, definitions: { a: setting({}) } }, 'add "$ref": "#/definitions/NAME"'],
+  [{ type: 'object', $defs: { a: setting({}) } }, 'nothing uses "$defs"'],
 ])('rejects %j when it is new, and compiles it when it is stored', async (schema, message) => {
   await expect(compile(schema)).rejects.toThrow(message)
   await expect(compile(schema, false)).resolves.toBeTypeOf('function')
@@ -62,7 +67,10 @@ test.each([
   [true],
   [{ type: 'object', 'x-type': {}, 'ui:title': 1, tsType: 'A', unit: 's', _note: '', id: 'app' }],
   [setting({ type: 'string', markdownDescription: '', errorMessage: {}, nullable: true })],
-  [{ ...draft7, deprecated: true, $defs: { a: { readOnly: true, examples: [] } } }],
+  [{ ...draft7, deprecated: true, required: [], $defs: { a: { readOnly: true, examples: [] } } }],
+  [setting({ properties: { 'example.com/team': {} } })],
+  [{ properties: { 'a/b': {}, child: { $ref: '#' } } }],
+  [{ properties: { '//': {} }, patternProperties: { '^[^/]+$': {}, '^a/|^b': {} } }],
   [{ properties: { maximun: {}, type: {}, properties: { properties: { item: true } } } }],
   [setting({ default: { maximun: 1 }, const: { tpye: 1 }, examples: [{ nt: 1 }] })],
   [{ $ref: '#/types/item', types: { item: {}, formats: {} } }],
