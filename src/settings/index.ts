@@ -33,7 +33,7 @@ export {
   unusableValuesWarning,
 } from './source/change-revision.js'
 export { LivePrefixes } from './source/live-prefixes.js'
-export type { PrefixEntry, PrefixSnapshot } from './source/prefix-snapshot.js'
+export { isSetting, type PrefixEntry, type PrefixSnapshot } from './source/prefix-snapshot.js'
 export { QuietPeriod } from './source/quiet-period.js'
 export type { Objection } from './source/report-tracker.js'
 export {

@@ -6,7 +6,6 @@ import { UnreadableValueError } from '../../client/values.js'
 import {
   belongsTo,
   describeProblems,
-  isFolderMarker,
   type KeyTree,
   layerSettings,
   maxKeyDepth,
@@ -15,7 +14,7 @@ import {
   setField,
   toObject,
 } from '../../transfer/keys/index.js'
-import type { PrefixEntry, PrefixSnapshot } from '../source/prefix-snapshot.js'
+import { isSetting, type PrefixEntry, type PrefixSnapshot } from '../source/prefix-snapshot.js'
 
 type Fields = Record<string, unknown>
 
@@ -57,7 +56,7 @@ export function settingsOf(
       const key = keys.decode(stored)
       if (!isUtf8(stored))
         throw new UnreadableValueError(key, revision, 'the key is not valid UTF-8')
-      if (isFolderMarker(key, bytes) || !belongsTo(key, prefix, prefixes)) continue
+      if (!isSetting(entry) || !belongsTo(key, prefix, prefixes)) continue
       const setting = { key, name: key.slice(prefix.length), bytes, revision, primitive: undefined }
       knownSettings.set(entry, setting)
       settings.push(setting)

@@ -1,4 +1,5 @@
 import { toByteString } from '../../base/encoding/bytes.js'
+import { isBookkeeping } from '../../domain/keys/client-keys.js'
 import { isCoordinationEntry } from '../../domain/keys/coordination-keys.js'
 import { belongsTo, isFolderMarker } from '../../transfer/keys/index.js'
 import type { KeyValue } from '../../wire/index.js'
@@ -48,9 +49,11 @@ export function hasSettings({ layers }: PrefixSnapshot): boolean {
   return layers.some((layer) => layer.some(isSetting))
 }
 
-/** Whether an entry is neither a folder marker nor a coordination key. */
+/** Whether an entry is no folder marker, coordination key or bookkeeping, which no schema checks. */
 export function isSetting({ key, value, isCoordination }: PrefixEntry): boolean {
-  return !isCoordination && !isFolderMarker(toByteString(key), value)
+  if (isCoordination) return false
+  const name = toByteString(key)
+  return !isFolderMarker(name, value) && !isBookkeeping({ key: name, value })
 }
 
 /** Returns the prefixes that have no settings. A key under several belongs to the longest. */

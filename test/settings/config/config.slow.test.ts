@@ -287,12 +287,13 @@ describe('the cache file', () => {
   })
 })
 
-test('a configuration and its cache leave out locks, also above and below a setting', async () => {
+test('a configuration and its cache leave out rollout state and locks, also above and below a setting', async () => {
   const { client, faulty, faults, options } = await setUp({ 'db/host': 'a' })
   await using lease = await client.lease({ ttlSeconds: 600 })
   await client.put('db', '', { lease })
   await client.put(`db/host/${lease.id.toString(16)}`, 'leader', { lease })
   await client.put('peer', 'b', { lease })
+  await client.put('other/.rollout/0123456789abcdef/record', '{}')
   const expected = { db: { host: 'a' }, peer: 'b' }
   {
     await using config = await client.config('', v.unknown(), options)

@@ -1,6 +1,11 @@
 import { isUtf8 } from 'node:buffer'
 import { fromByteString, toByteString } from '../../../base/encoding/bytes.js'
-import { type Environment, loadsCode, type PrefixSnapshot } from '../../../settings/index.js'
+import {
+  type Environment,
+  isSetting,
+  loadsCode,
+  type PrefixSnapshot,
+} from '../../../settings/index.js'
 import { fromText } from '../../../transfer/index.js'
 import {
   belongsTo,
@@ -8,7 +13,6 @@ import {
   type Layer as EncodedLayer,
   expandReferences,
   type FlatOptions,
-  isFolderMarker,
   type KeyProblem,
   keepsSpelling,
   mergeFlat,
@@ -36,11 +40,10 @@ export interface Layer {
 
 export function layersOf({ layers }: PrefixSnapshot, prefixes: readonly string[]): Layer[] {
   return prefixes.map((prefix, index) => {
-    const entries = (layers[index] ?? []).flatMap(({ key: stored, value, isCoordination }) => {
-      if (isCoordination) return []
-      const key = stored.toString()
-      if (isFolderMarker(key, value) || !belongsTo(key, prefix, prefixes)) return []
-      return [[key.slice(prefix.length), value] as const]
+    const entries = (layers[index] ?? []).flatMap((entry) => {
+      const key = entry.key.toString()
+      if (!isSetting(entry) || !belongsTo(key, prefix, prefixes)) return []
+      return [[key.slice(prefix.length), entry.value] as const]
     })
     return { prefix, entries }
   })

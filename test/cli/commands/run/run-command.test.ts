@@ -338,3 +338,10 @@ test('a coordination key becomes no variable', () => {
   const lock = { key: Buffer.from('a/port'), value: Buffer.alloc(0), isCoordination: true }
   expect(layersOf({ layers: [[lock]] }, ['a/'])).toEqual([{ prefix: 'a/', entries: [] }])
 })
+
+test("another fleet's rollout state, which no schema checks, becomes no variable", () => {
+  const keys = ['a/b/.rollout/0123456789abcdef/record', 'a/rollout/record']
+  const layer = keys.map((key) => ({ key: Buffer.from(key), value: Buffer.from('1') }))
+  const [{ entries }] = layersOf({ layers: [layer] }, ['a/'])
+  expect(entries.map(([name]) => name)).toEqual(['rollout/record'])
+})
