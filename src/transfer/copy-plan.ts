@@ -6,7 +6,7 @@ import { type PairContents, type PairRequest, readPair } from './copy-reading.js
 import type { FileEntry } from './file-entry.js'
 import { type Change, planImport } from './import-plan.js'
 import { emptyLevelProblem, widePrefixProblem } from './keys/prefix-rule.js'
-import { type LeftRule, rulesOfMove } from './move-rules.js'
+import { type LeftRule, rulesOfMove, rulesOfUndo } from './move-rules.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import type { TransferStore } from './transfer-store.js'
 import { quoteKey } from './utf8.js'
@@ -31,6 +31,8 @@ export interface CopyPlan extends PairContents {
   readonly warnings: readonly string[]
   /** The rules that a move would leave on the old name, which prevent it. */
   readonly leftRules: readonly LeftRule[]
+  /** The rules that the undo of a move would leave on the new name. */
+  readonly undoRules: readonly LeftRule[]
   /** Says why the plan must be forced, if it must. */
   readonly risk: string | undefined
 }
@@ -78,8 +80,9 @@ export async function planCopy(store: TransferStore, request: CopyRequest): Prom
   const movedKeys = Array.from(settings.values(), ({ key }) => key)
   const { left: leftRules, warnings: leaving } = rulesOfMove(stored, contents, movedKeys)
   warnings.push(...leaving)
+  const undoRules = rulesOfUndo(stored, contents)
   const { unchanged } = imported
-  return { ...contents, mode, changes, unchanged, skipped, warnings, leftRules, risk }
+  return { ...contents, mode, changes, unchanged, skipped, warnings, leftRules, undoRules, risk }
 }
 
 interface Settings {

@@ -44,6 +44,19 @@ export function rulesOfMove(
   return { left, warnings }
 }
 
+/** The rules of the new name, each with the place that it would have on the old one. */
+export function rulesOfUndo(
+  rules: readonly StoredRule[],
+  { source, destination }: PairContents,
+): LeftRule[] {
+  return rules
+    .filter(({ prefix }) => prefix.startsWith(destination))
+    .map((rule) => {
+      const newPrefix = source + rule.prefix.slice(destination.length)
+      return { rule, newPrefix, existing: rules.find(({ prefix }) => prefix === newPrefix) }
+    })
+}
+
 function nameOf({ prefix, hasSchema, quota }: StoredRule): string {
   const kinds = hasSchema && quota ? 'schema and quota' : hasSchema ? 'schema' : 'quota'
   return `the ${kinds} of ${quoteKey(prefix)}`

@@ -85,6 +85,20 @@ export const commandRemedies = {
         `  ${steps}`,
       ].join('\n'),
   }),
+  'undo-move-with-rules': destructive<'steps'>({
+    commands: ({ steps }) => [steps],
+    text: ([steps]) =>
+      [
+        'That restores only the keys. The new name keeps its rules, and any keys that it already had.',
+        'If a schema or quota moved too, run this instead to restore it (with authentication, as root):',
+        `  ${steps}`,
+      ].join('\n'),
+  }),
+  'defer-references': safe({
+    commands: () => ['--expand'],
+    text: ([expand]) =>
+      `Values with references are checked as plain text. If the service expands them, add ${expand} to "schema set".`,
+  }),
   'force-pruning-copy': destructive({
     commands: () => ['--force'],
     text: ([force]) => `check the source and the destination, or add ${force} to prune anyway`,

@@ -19,7 +19,7 @@ import { Preview } from '../history/preview.js'
 import { withStore } from '../shared/client-flags.js'
 import { confirm } from '../shared/prompts.js'
 import { explainRuleRejection } from '../shared/rule-rejection.js'
-import { adviseMovingRules } from './move-commands.js'
+import { adviseMovingRules, adviseUndoingRules } from './move-commands.js'
 import { explainPairError, pairRequestOf } from './pair-flags.js'
 
 type CopyCommand = Subcommand<'cp' | 'mv'>
@@ -64,9 +64,13 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
       })
     const summary = `${done} ${source} to ${destination} (new revision ${revision})`
     const outcome = { ...preview.count.toJSON(), revision }
-    if (canUndo) await preview.print(summary)
     const undo = printedCommand('undo', [String(revision)], [], flags.endpoints[0])
-    await preview.finish(canUndo ? `To undo: ${undo}` : summary, outcome)
+    const advice = canUndo
+      ? [`To undo: ${undo}`, ...adviseUndoingRules(command, plan, revision)]
+      : []
+    const lines = [summary, ...advice]
+    for (const line of lines.slice(0, -1)) await preview.print(line)
+    await preview.finish(lines.at(-1) ?? summary, outcome)
     return 0
   }).catch((error: unknown) => {
     throw explainPairError(command, error, {

@@ -18,24 +18,14 @@ export function adviseMovingRules(
   if (leftRules.some(({ rule, newPrefix }) => rule.hasSchema && !newPrefix.endsWith('/'))) {
     return 'Only a prefix that ends with "/" can have a schema, so choose such a name.'
   }
-  const textOf = (prefix: string) => fromByteString(prefix).toString()
-  const reason = flags.reason === undefined ? [] : [`--reason=${flags.reason}`]
-  const line = (name: string, prefixes: readonly string[], options: readonly string[] = []) =>
-    printedCommand(name, prefixes.map(textOf), [...options, ...reason], flags.endpoints[0])
+  const line = lineWriter(flags)
   const options = [
     ...flags.only.map((name) => `--only=${name}`),
     ...flags.except.map((name) => `--except=${name}`),
     ...(flags.force ? ['--force'] : []),
     ...(flags.yes ? ['--yes'] : []),
   ]
-  const additions = leftRules.flatMap(({ rule, newPrefix, existing }) => [
-    ...(rule.hasSchema && !existing?.hasSchema
-      ? [line('schema copy', [rule.prefix, newPrefix], allFlag(newPrefix))]
-      : []),
-    ...(rule.quota && !existing?.quota
-      ? [line('quota set', [newPrefix], quotaFlags(rule.quota, newPrefix))]
-      : []),
-  ])
+  const additions = additionsOf(leftRules, line)
   const removals = leftRules.flatMap(({ rule }) => [
     ...(rule.hasSchema ? [line('schema remove', [rule.prefix])] : []),
     ...(rule.quota ? [line('quota remove', [rule.prefix])] : []),
@@ -44,6 +34,39 @@ export function adviseMovingRules(
   const move = line('mv', [source, destination], options)
   const steps = [copy, ...additions, ...removals, move].join(' &&\n  ')
   return advise('move-with-rules', { steps })
+}
+
+/** Returns no lines if the old name has each rule of the new one. */
+export function adviseUndoingRules(
+  { flags }: Subcommand<'cp' | 'mv'>,
+  { undoRules }: CopyPlan,
+  revision: number,
+): string[] {
+  const line = lineWriter(flags)
+  const additions = additionsOf(undoRules, line)
+  if (additions.length === 0) return []
+  const undo = line('undo', [String(revision)], flags.yes ? ['--yes'] : [])
+  return advise('undo-move-with-rules', { steps: [undo, ...additions].join(' &&\n  ') }).split('\n')
+}
+
+type LineWriter = (name: string, operands: readonly string[], options?: readonly string[]) => string
+
+function lineWriter(flags: Subcommand<'cp' | 'mv'>['flags']): LineWriter {
+  const textOf = (prefix: string) => fromByteString(prefix).toString()
+  const reason = flags.reason === undefined ? [] : [`--reason=${flags.reason}`]
+  return (name, operands, options = []) =>
+    printedCommand(name, operands.map(textOf), [...options, ...reason], flags.endpoints[0])
+}
+
+function additionsOf(rules: CopyPlan['leftRules'], line: LineWriter): string[] {
+  return rules.flatMap(({ rule, newPrefix, existing }) => [
+    ...(rule.hasSchema && !existing?.hasSchema && newPrefix.endsWith('/')
+      ? [line('schema copy', [rule.prefix, newPrefix], allFlag(newPrefix))]
+      : []),
+    ...(rule.quota && !existing?.quota
+      ? [line('quota set', [newPrefix], quotaFlags(rule.quota, newPrefix))]
+      : []),
+  ])
 }
 
 function allFlag(prefix: string): string[] {

@@ -114,10 +114,16 @@ test('mv leaves no rule behind, and its commands move them', async () => {
   expect(partial.out + partial.err).toContain('leave the schema of "app/shop/"')
   const { code, err } = await cli('mv app new --yes')
   expect(code).toBe(1)
-  const [steps] = remedyIn(err.replaceAll('&&\n', '&&'), 'move-with-rules').commands
-  for (const step of steps.split(/ && +/)) {
-    expect(await cli(step.replace('metastore ', '')), step).toMatchObject({ code: 0 })
+  const follow = async ([steps]: readonly string[]) => {
+    let out = ''
+    for (const step of steps.split(/ && +/)) {
+      const result = await cli(step.replace('metastore ', ''))
+      expect(result, step).toMatchObject({ code: 0 })
+      out = result.out
+    }
+    return out.replaceAll('&&\n', '&&')
   }
+  const moved = await follow(remedyIn(err.replaceAll('&&\n', '&&'), 'move-with-rules').commands)
   expect(await client.list('app/')).toEqual([])
   await expect(client.put('new/shop/discount', '500')).rejects.toThrow('must be <= 50')
   expect(JSON.parse((await cli('schema list --json')).out)).toMatchObject([{ prefix: 'new/shop/' }])
@@ -126,7 +132,12 @@ test('mv leaves no rule behind, and its commands move them', async () => {
     { prefix: 'new/empty-', writesPerSecond: 7 },
   ])
   await client.put('new/a/b', '1')
-  expect(await cli('mv new/a/ new/b/ --yes')).toMatchObject({ code: 0 })
+  expect((await cli('mv new/a/ new/b/ --yes')).out).toMatch(/To undo: metastore undo \d+\n$/)
+  await follow(remedyIn(moved, 'undo-move-with-rules').commands)
+  await expect(client.put('app/shop/discount', '500')).rejects.toThrow('must be <= 50')
+  expect(JSON.parse((await cli('quota list --json')).out)).toContainEqual(
+    expect.objectContaining({ prefix: 'app/', bytes: 5_000_000 }),
+  )
 })
 
 test('--expand leaves a reference to the instance, and a copied schema keeps that', async () => {
