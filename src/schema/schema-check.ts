@@ -5,6 +5,7 @@ import type { ErrorObject, ValidateFunction } from 'ajv'
 import { abridge, quote } from '../base/encoding/quoting.js'
 import type { SchemaVerdict, Violation } from '../domain/rules/schema-checker.js'
 import { type ByteString, fromText } from '../transfer/index.js'
+import { parseSetting } from '../transfer/keys/index.js'
 import { documentsOf } from './compiled-documents.js'
 import { ErrorList } from './error-list.js'
 import { findingsOf } from './findings.js'
@@ -61,7 +62,8 @@ export function findViolations(
 function describe(error: ErrorObject, wording: Wording, keys: KeyNames): Violation {
   const { names, rule, redacted, others = [] } = wording
   const leaf = keys.leafOf(names)
-  const note = togetherNote([names, ...others].map((each) => keys.keyOf(each)))
+  const note =
+    togetherNote([names, ...others].map((each) => keys.keyOf(each))) + quotesNote(error, leaf)
   const subject = keys.nameOf(names)
   const texts = {
     message: `${subject} ${rule}${note}`,
@@ -72,6 +74,14 @@ function describe(error: ErrorObject, wording: Wording, keys: KeyNames): Violati
   const isMissing = error.params.missingProperty !== undefined
   const key = isMissing ? fromText(keys.keyOf(names)) : undefined
   return { key, foundAt: keys.firstBelow(names)?.key, ...texts }
+}
+
+/** The example is fixed, because the value may be a secret. */
+function quotesNote({ keyword, params }: ErrorObject, leaf: CheckedEntry | undefined): string {
+  if (keyword !== 'type' || leaf === undefined || ![params.type].flat().includes('string'))
+    return ''
+  if (!['number', 'boolean'].includes(typeof parseSetting(leaf.value))) return ''
+  return `; to store a number or a boolean as text, put it in double quotes (in a shell, '"123"')`
 }
 
 /** Every revision must be valid, so a user may be unable to change such keys one by one. */

@@ -114,3 +114,13 @@ test('a recursive schema that descends into the data is no cycle', async () => {
   const deep = '['.repeat(50_000) + ']'.repeat(50_000)
   await expect(check(files, { a: deep })).rejects.toThrow('a value is nested too deeply')
 })
+
+test('suggests quotes only where they make a string', async () => {
+  const files = { 's.json': { additionalProperties: { type: 'string' } } }
+  const hint = `; to store a number or a boolean as text, put it in double quotes (in a shell, '"123"')`
+  expect(await check(files, { zip: '10115', on: 'true', 'a/b': '1', fixed: '"10115"' })).toEqual([
+    `line 1: "p/zip" must be string${hint}`,
+    `line 2: "p/on" must be string${hint}`,
+    'line 3: "p/a" must be string',
+  ])
+})

@@ -10,6 +10,7 @@ import {
 } from '../../../domain/problems/leased-settings.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import type { SchemaBundle } from '../../../domain/rules/schema-checker.js'
+import { mayHaveSyntax } from '../../../transfer/keys/index.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { describeKey } from '../../output/diff-printing.js'
 import { printPreview } from '../../output/dry-run.js'
@@ -54,7 +55,7 @@ export async function setSchema(
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
     await changeRule(store, { prefix, setSchema: { files, expands } }, { reason }).catch((error) =>
-      listViolations(error, name),
+      listViolations(error, store, name, { files, expands }),
     )
     await warnOfLeases()
     return printResult([`Set ${subject}`], fields, command, process)
@@ -71,10 +72,18 @@ async function checkStoredSettings(
   prefix: string,
   schema: SchemaBundle,
 ): Promise<void> {
+  const problems = await problemsOf(store, prefix, schema)
+  if (problems.length > 0) throw await mismatchError(store, prefix, schema, problems)
+}
+
+async function problemsOf(
+  store: RemoteStore,
+  prefix: string,
+  schema: SchemaBundle,
+): Promise<string[]> {
   const { checkPrefixes } = await import('../shared/prefix-check.js')
   const found = await checkPrefixes(store, [toByteString(Buffer.from(prefix))], () => schema)
-  if (found === undefined) return
-  throw mismatchError(prefix, found.problems)
+  return found?.problems ?? []
 }
 
 /** Returns the first leased settings under the prefix: one more than are named. */
@@ -100,14 +109,58 @@ async function isEmpty(store: RemoteStore, prefix: string): Promise<boolean> {
 }
 
 /** Puts each violation on its own line. A 0.11.0 member's message stays on one. */
-function listViolations(error: unknown, prefix: string): never {
+async function listViolations(
+  error: unknown,
+  store: RemoteStore,
+  prefix: string,
+  schema: SchemaBundle,
+): Promise<never> {
   const violations = hasCode(error, 'schema-violation') ? error.fields?.violations : undefined
-  throw violations === undefined ? error : mismatchError(prefix, violations)
+  throw violations === undefined ? error : await mismatchError(store, prefix, schema, violations)
 }
 
-function mismatchError(prefix: string, violations: readonly string[]): MetastoreError {
+async function mismatchError(
+  store: RemoteStore,
+  prefix: string,
+  schema: SchemaBundle,
+  violations: readonly string[],
+): Promise<MetastoreError> {
   const heading = `the stored settings do not match the schema of ${quote(prefix)}:`
-  return new MetastoreError('schema-violation', [heading, ...violations].join('\n  '))
+  // The violations matter more than a failure to explain them.
+  const causes = await Promise.allSettled([
+    leaseCause(store, prefix),
+    referenceCause(store, prefix, schema),
+  ])
+  const notes = causes.flatMap((each) => (each.status === 'fulfilled' ? each.value : []))
+  return new MetastoreError('schema-violation', [heading, ...violations, ...notes].join('\n  '))
+}
+
+async function leaseCause(store: RemoteStore, name: string): Promise<string[]> {
+  const prefix = Buffer.from(name)
+  const keys = await leasedSettings(store, prefix)
+  if (keys.length === 0) return []
+  return [
+    `${describeLeasedSettings({ prefix, keys })}, so they count as missing. ${advise('detach-setting')}`,
+  ]
+}
+
+/** Suggests `--expand` only if it removes a violation. */
+async function referenceCause(
+  store: RemoteStore,
+  prefix: string,
+  schema: SchemaBundle,
+): Promise<string[]> {
+  if (schema.expands || !(await mayHaveReferences(store, prefix))) return []
+  const remaining = await problemsOf(store, prefix, { ...schema, expands: true })
+  const problems = await problemsOf(store, prefix, schema)
+  return remaining.length < problems.length ? [advise('defer-references')] : []
+}
+
+async function mayHaveReferences(store: RemoteStore, prefix: string): Promise<boolean> {
+  for await (const { entries } of readPrefix(store, toByteString(Buffer.from(prefix)))) {
+    if (entries.some(({ value }) => mayHaveSyntax.test(value))) return true
+  }
+  return false
 }
 
 /** Runs `metastore schema copy`. */
@@ -134,7 +187,7 @@ export function copySchema(
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
     await changeRule(store, { prefix: Buffer.from(name), setSchema: schema }, { reason }).catch(
-      (error) => listViolations(error, name),
+      (error) => listViolations(error, store, name, schema),
     )
     return printResult([`Set ${subject}`], fields, command, process)
   })

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { RuleService } from '../../../../src/store/rules/rule-service.js'
 import { type HttpMember, serveHttp } from '../../../api/http/http-member.js'
+import { remedyIn } from '../../../remedies/printed.js'
 import { bytes } from '../../../support/requests.js'
 import { runLine } from '../../../support/run-command.js'
 import { type TemporaryFolder, temporaryFolder } from '../../../support/temporary-folder.js'
@@ -99,6 +100,30 @@ test('schema set and status name the leased settings that are older than the sch
   expect(await details('ann:hers')).toEqual([expect.stringMatching(/^a prefix that you may not/)])
   await run('put secret/n 5 --user root:secret')
   expect(await details('root:secret')).toEqual([])
+})
+
+test('schema set says that a required setting is leased', async () => {
+  const { store } = served.member
+  const { id: lease } = await store.leaseGrant({ ttl: 600 })
+  await store.put({ key: bytes('a/zip'), value: bytes('1'), lease })
+  save('s.json', '{"required":["zip"]}')
+  for (const flag of [' --dry-run', '']) {
+    const { err } = await run(`schema set a/ ~/s.json${flag}`)
+    expect(err).toContain('leased settings: "a/zip", so they count as missing. Write each')
+  }
+  await run('put a/zip 1')
+  expect(await run('schema set a/ ~/s.json')).toMatchObject({ code: 0 })
+})
+
+test('schema set suggests --expand only where it helps', async () => {
+  await served.member.store.put({ key: bytes('a/port'), value: bytes(`$\{HUNTER}`) })
+  save('other.json', '{"required":["zip"]}')
+  expect((await run('schema set a/ ~/other.json')).err).toMatch(/is required\n$/)
+  save('s.json', '{"properties":{"port":{"type":"integer"}}}')
+  const { err } = await run('schema set a/ ~/s.json')
+  expect(err).not.toContain('HUNTER')
+  const [flag] = remedyIn(err, 'defer-references').commands
+  expect(await run(`schema set a/ ~/s.json ${flag}`)).toMatchObject({ code: 0 })
 })
 
 test('a dry run stops reading at the limit of a check', async () => {
