@@ -34,6 +34,11 @@ test.each([
   [`{const: ${id}}`, id, next],
   [`{enum: [1, [${id}]]}`, `[${id}]`, `[${next}]`],
   [`{enum: ["${id}"]}`, id, next],
+  [
+    '{format: int64, minimum: -9223372036854775808, maximum: 9223372036854775807}',
+    '9223372036854775807',
+    '9223372036854775808',
+  ],
   ['{multipleOf: 10}', next, id],
   ['{items: {type: integer}, uniqueItems: true}', `[${id},${next}]`, `[${id},${id}]`],
   ['{type: string, pattern: "9$"}', id, next],

@@ -1,6 +1,6 @@
 import { quote } from '../../base/encoding/quoting.js'
 
-const escapes = /\\(.)/gsu
+const escapesAndBrackets = /\\(.)|[[\]]/gsu
 /** Unicode mode gives these a meaning after a backslash, or rejects them as another language's. */
 const meaningful = /[\^$\\.*+?()[\]{}|/a-z0-9]/i
 
@@ -14,13 +14,26 @@ export function patternProblem(pattern: string): string | undefined {
   }
   if (isUnicodePattern(pattern)) return undefined
   const anchors: Partial<Record<string, string>> = { A: '^', z: '$', Z: '$' }
-  const corrected = pattern.replace(escapes, (text, character: string) => {
-    // Inside a class, a plain hyphen could form a range.
-    if (character === '-') return '\\x2d'
-    return anchors[character] ?? (meaningful.test(character) ? text : character)
+  // Edits hold under any quoting, whereas JSON and YAML spell a corrected pattern differently.
+  const edits = new Set<string>()
+  let isInClass = false
+  const corrected = pattern.replace(escapesAndBrackets, (text, character?: string) => {
+    if (character === undefined) {
+      isInClass = text === '['
+      return text
+    }
+    const anchor = isInClass ? undefined : anchors[character]
+    if (anchor !== undefined) {
+      edits.add(`replace ${text} with ${anchor}`)
+      return anchor
+    }
+    if (meaningful.test(character) || (isInClass && character === '-')) return text
+    const where = character === '-' ? ' outside brackets' : ''
+    edits.add(`remove the backslash before ${quote(character)}${where}`)
+    return character
   })
   const remedy = isUnicodePattern(corrected)
-    ? `write ${quote(corrected)}`
+    ? [...edits].join(', and ')
     : 'escape each literal bracket and brace, put a literal "-" last in its class, and use only the escapes of JavaScript'
   return `${subject} is not valid in JavaScript's Unicode mode; ${remedy}`
 }

@@ -1,5 +1,6 @@
 // The constructs that strict mode accepts, although Ajv lets invalid values through them.
 
+import { exactAt } from '../../base/encoding/exact-json.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { patternProblem } from './pattern-problem.js'
 import { isObject, namesIn, type SchemaGraph, type SchemaObject, words } from './schema-graph.js'
@@ -10,8 +11,8 @@ const inPlace = words('$ref allOf').union(conditionals)
 /** These apply one subschema to several values. */
 const loops = words(`additionalItems additionalProperties contains items patternProperties
   unevaluatedItems unevaluatedProperties`)
-/** Rust's schemars writes these. Ajv checks only int32 and int64. */
-const integerFormat = /^(?:uint(?:8|16|32|64)?|int(?:8|16)?)$/
+/** Rust's schemars writes these. Ajv checks only the range of int32. */
+const integerFormat = /^(?:uint(?:8|16|32|64)?|int(?:8|16|64)?)$/
 const comparisons = words('const enum exclusiveMaximum exclusiveMinimum maximum minimum')
 
 /** Ajv's record of what was evaluated is right only if it is known before validation. */
@@ -119,15 +120,16 @@ function* uncheckedKeywords(schema: SchemaObject): Iterable<string> {
 }
 
 /** Such a format only names the range that the bounds enforce. */
-function* rangeProblems(format: string, { minimum, maximum }: SchemaObject): Iterable<string> {
-  const bits = Number(format.replace(/\D+/, '') || 64)
-  const least = format.startsWith('u') ? 0 : -(2 ** (bits - 1))
-  const missing = Object.entries({ minimum: least, maximum: least + 2 ** bits - 1 })
-    .filter(([, bound]) => Number.isSafeInteger(bound))
-    .filter(
-      ([name, bound]) =>
-        !(name === 'minimum' ? Number(minimum) >= bound : Number(maximum) <= bound),
-    )
+function* rangeProblems(format: string, schema: SchemaObject): Iterable<string> {
+  const size = 2n ** BigInt(format.replace(/\D+/, '') || 64)
+  const least = format.startsWith('u') ? 0n : -size / 2n
+  const missing = Object.entries({ minimum: least, maximum: least + size - 1n })
+    .filter(([name, bound]) => {
+      const limit = schema[name]
+      if (typeof limit !== 'number') return true
+      const exact = exactAt(limit, schema, name)
+      return name === 'minimum' ? exact < bound : exact > bound
+    })
     .map(([name, bound]) => `"${name}": ${bound}`)
   if (missing.length > 0)
     yield `the format "${format}" is not enforced; set ${missing.join(' and ')}`

@@ -38,12 +38,15 @@ test.each([
   [setting({ type: 'integer', format: 'email' }), '"format" applies only to the type string'],
   [setting({ format: 'iri' }), 'the format "iri" is not enforced'],
   [setting({ format: 'uint8', minimum: 0 }), 'is not enforced; set "maximum": 255'],
+  [setting({ format: 'int64' }), '-9223372036854775808 and "maximum": 9223372036854775807'],
+  [setting({ format: 'int64', minimum: 0, maximum: 1e19 }), 'set "maximum": 9223372036854775807'],
+  [setting({ format: 'uint64', minimum: 0 }), 'set "maximum": 18446744073709551615'],
   [setting({ format: 'byte' }), 'the format "byte" is not enforced'],
   [setting({ contentMediaType: 'application/json' }), '"x-contentMediaType"'],
   [setting({ contentEncoding: 'base64' }), '"x-contentEncoding"'],
   [setting({ discriminator: { propertyName: 'kind' } }), 'selects no schema'],
   [setting({ pattern: '^[[:alpha:]]+$' }), 'POSIX class'],
-  [{ patternProperties: { '\\Aa\\z': false } }, 'write "^a$"'],
+  [{ patternProperties: { '\\Aa\\z': false } }, 'replace \\A with ^, and replace \\z with $'],
   [setting({ maximum: 1 / 3 }), 'cannot be compared exactly'],
   [{ $dynamicAnchor: 'n', ...setting({ $dynamicRef: '#n' }) }, '"$dynamicRef" is not enforced'],
   [{ ...draft2019, ...setting({ $recursiveRef: '#' }) }, '"$recursiveRef" is not enforced'],
@@ -82,7 +85,7 @@ test.each([
   [{ oneOf: [setting({})], discriminator: { propertyName: 'a' } }],
   [{ ...setting({}), patternProperties: { a: {} } }],
   [setting({ type: 'integer', format: 'uint8', minimum: 0, maximum: 255 })],
-  [setting({ type: 'integer', format: 'uint64', minimum: 0 })],
+  [setting({ type: 'integer', format: 'uint64', minimum: 0, maximum: 1e15 })],
   [setting({ contains: { const: 1 } })],
   [{ $ref: '#a', $defs: { a: { $anchor: 'a', ...setting({}) } }, unevaluatedProperties: false }],
   [{ ...setting({}), oneOf: [{ required: ['a'] }], unevaluatedProperties: false }],
@@ -90,10 +93,12 @@ test.each([
   await expect(compile(schema)).resolves.toBeTypeOf('function')
 })
 
-test('the suggested pattern has the intended meaning', async () => {
-  const error = await compile({ pattern: String.raw`^[^\p{C}\"]*\-$` }).catch(String)
-  const validate = await compile({ pattern: JSON.parse(String(error).split('; write ')[1]) })
-  expect(['shop-', 'a\nb-', '"-'].map((text) => validate(text))).toEqual([true, false, false])
+test('the suggested edits give a pattern the intended meaning', async () => {
+  await expect(compile({ pattern: String.raw`^[^\p{C}+\-\_]*\-$` })).rejects.toThrow(
+    /; remove the backslash before "_", and remove the backslash before "-" outside brackets$/,
+  )
+  const validate = await compile({ pattern: String.raw`^[^\p{C}+\-_]*-$` })
+  expect(['Shop-', 'a\nb-', '_-'].map((text) => validate(text))).toEqual([true, false, false])
 })
 
 test('with the suggested minItems, contains rejects an empty array', async () => {
