@@ -11,6 +11,7 @@ import { messageOf } from '../base/errors/errors.js'
 import { isError } from '../base/runtime/realm.js'
 import type { SchemaDocument } from '../domain/rules/schema-documents.js'
 import { admit, draftOf } from './admission/admit.js'
+import { describeInvalid, findInvalid } from './admission/invalid-schema.js'
 import type { CompiledFile } from './admission/schema-graph.js'
 import { withDocuments } from './compiled-documents.js'
 import { useDeferredValues } from './deferring-keywords.js'
@@ -54,6 +55,8 @@ export interface SchemaSource {
   readonly root: URL
   /** Returns the parsed document at a location that has the protocol of `root`, and no host. */
   read(location: URL): Promise<unknown>
+  /** For a location that has been read. */
+  ambiguousIn?(location: URL): CompiledFile['ambiguous']
   warn(message: string): void
   /** Rejects a schema that would not be enforced as written. Off for one that is already stored. */
   readonly isNew?: boolean | undefined
@@ -89,10 +92,15 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   }
   try {
     const { $schema, ...schema } = await files.read(root)
-    const { ajv, draft } = validatorFor($schema, schema, options)
+    const { ajv, draft } = validatorFor($schema, schema, options, source.ambiguousIn?.(root))
     useExactValues(extend(ajv))
     if (source.expands) useDeferredValues(ajv)
-    const validate = await ajv.compileAsync(files.root(schema, $schema, ajv.opts.schemaId))
+    const validate = await ajv
+      .compileAsync(files.root(schema, $schema, ajv.opts.schemaId))
+      .catch((error: unknown) => {
+        const problem = source.isNew ? findInvalid(ajv, files.compiled) : undefined
+        throw problem === undefined ? error : new Error(problem, { cause: error })
+      })
     // Finds a cycle at the top level before any keys are read.
     validate({})
     if (source.isNew) {
@@ -144,6 +152,7 @@ function validatorFor(
   declared: unknown,
   schema: AnySchemaObject,
   options: Options,
+  ambiguous: CompiledFile['ambiguous'],
 ): { ajv: Ajv; draft: Draft } {
   const draft = draftOf(declared)
   const candidates = Object.entries(validators).filter(([name]) => draft === '' || name === draft)
@@ -151,11 +160,7 @@ function validatorFor(
   for (const [name, Validator] of candidates) {
     const ajv = Object.assign(new Validator(options), { ErrorList })
     if (ajv.validateSchema(schema)) return { ajv, draft: name as Draft }
-    const first = ErrorList.from(ajv.errors ?? []).violations.slice(0, 1)
-    const remedy = first[0]?.instancePath.endsWith('/required')
-      ? '; list the required names beside "properties", as in "required": ["port"]'
-      : ''
-    problem ??= `invalid JSON Schema: ${ajv.errorsText(first, { dataVar: '#' })}${remedy}`
+    problem ??= describeInvalid(ajv, { file: '', ambiguous })
   }
   throw new Error(
     problem ?? `unsupported $schema ${quote(String(declared))}; use a draft from 4 to 2020-12`,
@@ -194,7 +199,12 @@ class SchemaFiles {
     this.#idKeyword = idKeyword
     const { root } = this.#source
     const identified = this.#identified(schema, root, root.href)
-    this.compiled.push({ file: '', uri: root.href, schema: { ...identified, $schema } })
+    this.compiled.push({
+      file: '',
+      uri: root.href,
+      schema: { ...identified, $schema },
+      ambiguous: this.#source.ambiguousIn?.(root),
+    })
     return identified
   }
 
@@ -212,7 +222,12 @@ class SchemaFiles {
       const identified = this.#identified(schema, location, uri)
       const folder = posix.dirname(this.#source.root.pathname)
       const file = decodeURIComponent(posix.relative(folder, location.pathname))
-      this.compiled.push({ file, uri: new URL(uri).href, schema: { ...identified, $schema } })
+      this.compiled.push({
+        file,
+        uri: new URL(uri).href,
+        schema: { ...identified, $schema },
+        ambiguous: this.#source.ambiguousIn?.(location),
+      })
       return identified
     } catch (error) {
       throw new Error(`$ref ${excerpt(uri)}: ${messageOf(error)}`, { cause: error })

@@ -69,19 +69,31 @@ async function compileFile(
   expands?: boolean,
 ): Promise<{ validate: ValidateFunction; documents: ReadonlyMap<string, unknown> }> {
   const documents = new Map<string, unknown>()
+  const ambiguous = new Map<string, ReadonlyMap<string, string>>()
+  const ambiguousIn = (location: URL) => ambiguous.get(fileURLToPath(location))
   const read = async (location: URL): Promise<unknown> => {
     const file = fileURLToPath(location)
     const bytes = await readFile(file, maxFileBytes)
     if (bytes.length > maxFileBytes) {
       throw new Error(`the file exceeds the limit of ${maxFileBytes / 1024 ** 2} MiB`)
     }
+    const document = await readDocument(bytes, file)
+    documents.set(file, document.value)
+    ambiguous.set(file, document.ambiguous)
     // Ajv gets its own copy, because it can add "null" to a list of types.
-    documents.set(file, await readDocument(bytes, file))
-    return readDocument(bytes, file)
+    return (await readDocument(bytes, file)).value
   }
   const root = pathToFileURL(resolve(path))
   return {
-    validate: await compileSchema({ name: path, root, read, warn, expands, isNew: true }),
+    validate: await compileSchema({
+      name: path,
+      root,
+      read,
+      ambiguousIn,
+      warn,
+      expands,
+      isNew: true,
+    }),
     documents,
   }
 }

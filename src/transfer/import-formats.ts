@@ -6,7 +6,7 @@ import { type Dump, readDump } from './dump-entries.js'
 import { envEntries } from './env-file.js'
 import { type FileEntry, ImportError, importLimits } from './file-entry.js'
 import { encodeUntyped } from './keys/index.js'
-import { nestedEntries, plainValue } from './nested-entries.js'
+import { ambiguousScalars, nestedEntries, plainValue } from './nested-entries.js'
 import { lastVariables } from './repeated-names.js'
 import type { Tree } from './tree.js'
 
@@ -130,13 +130,19 @@ export function* textEntries(
 }
 
 /**
- * Reads a JSON or YAML file, such as a schema, as JavaScript values.
+ * Reads a JSON or YAML file, such as a schema, as JavaScript values. `ambiguous` has the
+ * unquoted scalars that were read as text but may not be meant so, by JSON Pointer.
  * @throws ImportError
  */
-export async function readDocument(bytes: Uint8Array, name: string): Promise<unknown> {
+export async function readDocument(
+  bytes: Uint8Array,
+  name: string,
+): Promise<{ value: unknown; ambiguous: ReadonlyMap<string, string> }> {
   const source = sourceOf(bytes)
   const isJson = !/\.ya?ml$/i.test(name) && /^(?:[{[]|\/[/*])/.test(source.firstLine)
-  return plainValue(await readTree(isJson ? 'json' : 'yaml', source))
+  const tree = await readTree(isJson ? 'json' : 'yaml', source)
+  // The conversion comes first, because it limits the expansion of aliases.
+  return { value: plainValue(tree), ambiguous: new Map(ambiguousScalars(tree)) }
 }
 
 async function readTree(format: 'json' | 'yaml' | 'toml', source: Source): Promise<Tree> {

@@ -32,6 +32,18 @@ export function plainValue(root: Tree): unknown {
   return parseExactJson(new Flattener(true).json(root, 1, root.line))
 }
 
+/** Yields the JSON Pointer and the text of each scalar that may or may not be meant as text. */
+export function* ambiguousScalars(tree: Tree, pointer = ''): Generator<[string, string]> {
+  if (tree.kind === 'list') {
+    for (const [at, item] of tree.items.entries()) yield* ambiguousScalars(item, `${pointer}/${at}`)
+  } else if (tree.kind === 'mapping') {
+    for (const [name, { value }] of tree.fields) {
+      const segment = name.replaceAll('~', '~0').replaceAll('/', '~1')
+      yield* ambiguousScalars(value, `${pointer}/${segment}`)
+    }
+  } else if (tree.isAmbiguous) yield [pointer, tree.text]
+}
+
 /** Checks the limits again, because aliases are expanded here. */
 class Flattener {
   readonly #nodes = new Allowance(importLimits.nodes, 'values')

@@ -58,3 +58,29 @@ test('a misspelled keyword is rejected in a stored schema and in a local one', a
   const read = async () => Buffer.from('{"maximun":50}')
   await expect(compileSchemaFile('s.json', () => {}, read)).rejects.toThrow(problem)
 })
+
+test.each([
+  ['const: yes', 'const: "yes"', '#/const: the unquoted yes may or may not be text; write true'],
+  ['not: {const: 0x00}', 'not: {const: 0}', '#/not/const: the unquoted 0x00'],
+  ['enum: [a, {b: [off]}]', 'enum: [a, {b: [false]}]', '#/enum/1/b/0: the unquoted off'],
+  ['{x-a: &a no, const: *a}', '{x-a: &a "no", const: *a}', '#/const: the unquoted no'],
+  ['maximum: 0x10', 'maximum: 16', '#/maximum must be number; the unquoted 0x10 is read as text'],
+  ['type: int', 'type: integer', '#/type must be one of "array", "boolean", "integer", "null"'],
+])('names the file and the place of %s', async (bad, corrected, message) => {
+  await expect(bundle({ 's.yaml': bad })).rejects.toThrow(` ${message}`)
+  for (const path of ['definitions', 'default']) {
+    const withCommon = (rule: string) =>
+      bundle({
+        's.yaml': `$ref: common.yaml#/${path}/a`,
+        'common.yaml': `${path}:\n a:\n  ${rule}`,
+      })
+    await expect(withCommon(bad)).rejects.toThrow(message.replace('#', ` common.yaml#/${path}/a`))
+    expect((await withCommon(corrected)).files).toHaveLength(2)
+  }
+})
+
+test('admits ambiguous scalars that are no data of a rule', async () => {
+  const yaml = `{description: yes, required: [on], default: {const: no}, examples: [0x1F],
+    properties: {on: {title: off}, const: {description: no}, enum: {default: on}}}`
+  expect((await bundle({ 's.yaml': yaml })).files[0].json).toContain('"required":["on"]')
+})

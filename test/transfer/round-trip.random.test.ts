@@ -162,5 +162,5 @@ test.each(nestedFormats)('%s exports a stored hash as a string', async (format) 
 
 test('a schema file is not respelled either', async () => {
   const schema = await readDocument(Buffer.from('enum: [+49, 0x1F, 4521e87, on, 1e6]'), 'a.yaml')
-  expect(schema).toEqual({ enum: ['+49', '0x1F', '4521e87', 'on', 1e6] })
+  expect(schema.value).toEqual({ enum: ['+49', '0x1F', '4521e87', 'on', 1e6] })
 })

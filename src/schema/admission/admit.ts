@@ -3,6 +3,7 @@
 
 import type { Ajv } from 'ajv'
 import { excerpt, quote } from '../../base/encoding/quoting.js'
+import { ambiguousValues } from './ambiguous-values.js'
 import { RootProblems } from './root-problems.js'
 import { type CompiledFile, SchemaGraph } from './schema-graph.js'
 import { StrictKeywords } from './strict-keywords.js'
@@ -33,6 +34,7 @@ export function draftOf($schema: unknown): string {
 function* problemsOf({ documents, draft, strict }: Candidate): Generator<string> {
   const idKeyword = strict.opts.schemaId
   const graph = new SchemaGraph(documents, idKeyword)
+  yield* ambiguousValues(documents, graph)
   const isGuessed = documents[0]?.schema.$schema === undefined && draft !== 'draft/2020-12'
   const draftName = isGuessed ? `${draft}, which an old-style keyword selects,` : draft
   const keywords = new StrictKeywords(strict, draftName)

@@ -8,6 +8,8 @@ export interface CompiledFile {
   /** The URI under which the file was requested. */
   readonly uri: string
   readonly schema: SchemaObject
+  /** The unquoted YAML scalars that may or may not be meant as text, by JSON Pointer. */
+  readonly ambiguous?: ReadonlyMap<string, string> | undefined
 }
 
 export interface Place {
