@@ -75,6 +75,7 @@ test.each(['', ' --dry-run'])('schema set%s prints one violation per line', asyn
   expect(lines.toSorted()).toEqual([
     '  "shop/name" is required',
     '  "shop/x\\"; y" must match pattern "^a; b$"',
+    expect.stringContaining('leased settings: "shop/lock"'),
   ])
   expect(await json('schema list')).toEqual([])
 })
