@@ -69,6 +69,8 @@ const storedFormats = {
   backupRules: { name: 'backup rules', introducedIn: { 1: '0.11.0', 2: '0.12.0' } },
   /** The field `expands` of a schema. Its entry requires 0.12.0, and its row format 7. Without it, references are text. */
   expandingSchema: { name: 'expanding schema', introducedIn: { 1: '0.12.0' } },
+  /** The optional field `exact_formats` of a schema. Its entry requires 0.12.0. Earlier releases drop it from a backup. Without it, formats are checked as in 0.11.0. */
+  exactFormats: { name: 'exact formats', introducedIn: { 1: '0.12.0' } },
   /** The optional field `user` of a lease in a backup. etcd and earlier releases ignore it, and its absence means no user. */
   backupLeaseUser: { name: 'backup lease user', introducedIn: { 1: '0.12.0' } },
   /** The optional field `lease_capacity` in a member row. Earlier releases drop it. Without it, the member's memory limits no user's leases on other members. */

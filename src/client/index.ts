@@ -48,7 +48,7 @@ export { Mirror, type MirrorOptions, type MirrorProgress } from './operations/mi
 export { readSnapshot } from './operations/snapshot.js'
 export { readStatus, type StatusOptions, surveyMembers } from './operations/status.js'
 export type { RangeOptions, RangeResult, ReadOptions, ScanOptions } from './reads.js'
-export { changeRule, getSchema, listRules } from './rules.js'
+export { changeRule, getSchema, hasExactFormats, listRules } from './rules.js'
 export type { StandardSchema } from './schema.js'
 export { PartitionReader, type RecordBatch } from './topics/partition-reader.js'
 export { pollPartitions } from './topics/poll-partitions.js'

@@ -26,6 +26,16 @@ export async function listRules(
   }
 }
 
+/** Whether a schema that is set now gets exact formats. */
+export async function hasExactFormats(rpc: Server): Promise<boolean> {
+  try {
+    return (await rpc.call(RulesService.list, {}, { repeatable: true })).exactFormats
+  } catch (error) {
+    if (hasCode(error, 'unimplemented')) return false
+    throw error
+  }
+}
+
 /** @throws MetastoreError `rule-not-found`, `permission-denied`, `unimplemented` */
 export async function getSchema(
   rpc: Server,

@@ -55,7 +55,7 @@ export class OptionRules {
     this.#rules = [
       ...byFolder('schemas', schemas).map(({ option, prefix, rule: schema }) => {
         const files = [{ name: 'schema.json', json: jsonOf(schema, option) }]
-        return { option, request: { prefix, setSchema: { files, expands } } }
+        return { option, request: { prefix, setSchema: { files, expands, exactFormats: false } } }
       }),
       ...byFolder('quotas', quotas).map(({ option, prefix, rule }) => {
         const { bytes = 0, writesPerSecond = 0 } = rule

@@ -13,7 +13,7 @@ const folder = new URL('bundle:/schema/')
  * @throws an error that starts with `name`, which defaults to the name of the root file
  */
 export async function compileBundle(
-  { files, expands }: SchemaBundle,
+  { files, expands, exactFormats }: SchemaBundle,
   {
     name = files[0]?.name ?? '',
     reserve,
@@ -33,7 +33,16 @@ export async function compileBundle(
   }
   try {
     const root = new URL(`./${rootPath}`, folder)
-    return await compileSchema({ name, root, read, expands, reserve, isNew, warn() {} })
+    return await compileSchema({
+      name,
+      root,
+      read,
+      expands,
+      exactFormats,
+      reserve,
+      isNew,
+      warn() {},
+    })
   } catch (error) {
     throw new Error(messageOf(error).replaceAll(folder.href, ''), { cause: error })
   }

@@ -16,6 +16,7 @@ import type { CompiledFile } from './admission/schema-graph.js'
 import { withDocuments } from './compiled-documents.js'
 import { useDeferredValues } from './deferring-keywords.js'
 import { ErrorList, useErrorList } from './error-list.js'
+import { useExactFormats } from './formats/exact-formats.js'
 import { multipleOf } from './multiple-of.js'
 import { patternCompiler } from './patterns.js'
 import { useExactValues } from './value-keywords.js'
@@ -62,6 +63,8 @@ export interface SchemaSource {
   readonly isNew?: boolean | undefined
   /** Whether the data may have deferred values. */
   readonly expands?: boolean | undefined
+  /** Off for a schema that was stored with the looser formats of 0.11.0. */
+  readonly exactFormats?: boolean | undefined
   /** Announces a large allocation, and throws to prevent it. */
   readonly reserve?: ((bytes: number) => void) | undefined
 }
@@ -94,6 +97,7 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     const { $schema, ...schema } = await files.read(root)
     const { ajv, draft } = validatorFor($schema, schema, options, source.ambiguousIn?.(root))
     useExactValues(extend(ajv))
+    if (source.exactFormats) useExactFormats(ajv)
     if (source.expands) useDeferredValues(ajv)
     const validate = await ajv
       .compileAsync(files.root(schema, $schema, ajv.opts.schemaId))

@@ -92,6 +92,7 @@ async function compileFile(
       ambiguousIn,
       warn,
       expands,
+      exactFormats: true,
       isNew: true,
     }),
     documents,

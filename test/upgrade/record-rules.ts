@@ -37,7 +37,11 @@ await client.put('shop/discount', '10')
 const json = '{"properties":{"discount":{"type":"integer","maximum":50}}}'
 await client.send(RulesService.change, {
   prefix: bytes('shop/'),
-  setSchema: { files: [{ name: 'shop.json', json }], expands: version === '2' },
+  setSchema: {
+    files: [{ name: 'shop.json', json }],
+    expands: version === '2',
+    exactFormats: false,
+  },
 })
 await setQuota(300)
 await client.put('shop/discount', '20')

@@ -4,6 +4,7 @@ import { bytes } from '../support/requests.js'
 import { restoreArchive } from '../support/restore-archive.js'
 import { runLine } from '../support/run-command.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
+import { waitFor } from '../support/wait-for.js'
 import { unpackFixture } from './fixture.js'
 
 async function run(line: string): Promise<void> {
@@ -48,4 +49,35 @@ test('a replay of rule changes, approvals and rejections ends as the cluster did
   await using folder = await temporaryFolder('upgrade')
   unpackFixture('rules-1', 'level', folder.path)
   await run(`snapshot list ${folder.path}/archive --verify`)
+})
+
+test("0.11.0's lax schema validates as it did, also as an option, and status names it", async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('lax-schema', 'level', folder.path)
+  const properties = { url: { format: 'uri' }, n: { type: 'integer', max: 5 } }
+  const start = (schema: object) =>
+    createMetastore({
+      dataDirectory: `${folder.path}/data`,
+      engine: 'level',
+      schemas: { 'p/': schema },
+    })
+  await expect(start({ properties, title: 'changed' })).rejects.toThrow('unknown keyword "max"')
+  await using server = await start({ properties })
+  await server.client.put('p/n', '9')
+  await server.client.put('p/url', 'http://db:port')
+  await expect(server.client.put('p/n', 'x')).rejects.toThrow('must be integer')
+  await expect(server.client.put('p/url', 'no scheme')).rejects.toThrow('uri')
+  await waitFor('the review', async () => server.replicatedStore.rules.laxSchemas().length > 0)
+  const { out } = await runLine('status --json', { ETCDCTL_ENDPOINTS: server.endpoints[0] })
+  expect(out).toContain('schema-not-enforced')
+  expect(out).toContain('the schema of \\"p/\\" would be rejected')
+})
+
+test('a stored schema keeps its exact formats', async () => {
+  await using folder = await temporaryFolder('upgrade')
+  unpackFixture('exact-formats-1', 'level', folder.path)
+  const dataDirectory = `${folder.path}/data`
+  await using server = await createMetastore({ dataDirectory, engine: 'level' })
+  await server.client.put('p/url', 'http://db:5432')
+  await expect(server.client.put('p/url', 'http://db:port')).rejects.toThrow('uri')
 })

@@ -16,7 +16,12 @@ import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally, liveRows, storedChange } from './reads/change-census.js'
 import type { CommittedReader } from './reads/committed-reader.js'
 import { OpenReads } from './reads/open-reads.js'
-import { chargesVersion, expandingSchemaVersion, rulesVersion } from './release.js'
+import {
+  chargesVersion,
+  exactFormatsVersion,
+  expandingSchemaVersion,
+  rulesVersion,
+} from './release.js'
 import { readAllInfo } from './revision-info/captured-info.js'
 import { RestoredInfo } from './revision-info/restored-info.js'
 import type { UncertainTimes } from './revision-info/uncertain-times.js'
@@ -327,5 +332,7 @@ function needsOf(
   if (hasExpandingSchema(rules)) {
     return { version: expandingSchemaVersion, rowFormat: rowFormats.withExpandingSchemas }
   }
-  return rules.length > 0 ? { version: rulesVersion, rowFormat: rowFormats.withRules } : undefined
+  if (rules.length === 0) return undefined
+  const isExact = rules.some(({ schema }) => schema?.exactFormats)
+  return { version: isExact ? exactFormatsVersion : rulesVersion, rowFormat: rowFormats.withRules }
 }

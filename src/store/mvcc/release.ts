@@ -52,6 +52,9 @@ export const leasedSettingsVersion = '0.12.0'
 /** The first version whose schemas can leave references to the instances. */
 export const expandingSchemaVersion = '0.12.0'
 
+/** The first version that keeps a schema's `exact_formats`. */
+export const exactFormatsVersion = '0.12.0'
+
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(clusterVersionRow)?.toString()

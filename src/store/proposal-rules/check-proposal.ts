@@ -1,7 +1,7 @@
 import type { MetastoreError } from '../../base/errors/errors.js'
 import type { Command } from '../../wire/index.js'
 import { type MemberVersions, makeRequire } from '../membership/members.js'
-import { chargesVersion, expandingSchemaVersion } from '../mvcc/release.js'
+import { chargesVersion, exactFormatsVersion, expandingSchemaVersion } from '../mvcc/release.js'
 import { keepsLimit } from '../mvcc/rules/change-rule.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type ApplyCost, flagLimits } from './apply-cost.js'
@@ -33,5 +33,6 @@ export function checkProposal(
   const ruleChange = command.changeRule?.request
   if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)
   if (ruleChange?.setSchema?.expands) makeRequire(command, expandingSchemaVersion)
+  if (ruleChange?.setSchema?.exactFormats) makeRequire(command, exactFormatsVersion)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
 }

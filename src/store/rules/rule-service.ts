@@ -25,7 +25,12 @@ import {
   ruleRequestError,
   withKeptLimit,
 } from '../mvcc/index.js'
-import { chargesVersion, leasedSettingsVersion } from '../mvcc/release.js'
+import {
+  chargesVersion,
+  exactFormatsVersion,
+  leasedSettingsVersion,
+  rulesVersion,
+} from '../mvcc/release.js'
 import { byteLimitOf, ceilingOf } from '../mvcc/rules/rule.js'
 import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { LaxSchemas } from './lax-schemas.js'
@@ -75,7 +80,20 @@ export class RuleService implements StoreRules {
       )
     }
     const fullPrefixes = reportPrefix?.length ? await this.#fullAround(reportPrefix, options) : []
-    return ListRulesResponse.create({ header, rules: summaries, fullPrefixes })
+    return ListRulesResponse.create({
+      header,
+      rules: summaries,
+      fullPrefixes,
+      exactFormats: this.#hasExactFormats(),
+    })
+  }
+
+  /** Whether a new schema gets exact formats. A 0.11.0 member would drop the field from its rows. */
+  #hasExactFormats(): boolean {
+    const { versions } = this.#parts
+    if (versions.canRequire(exactFormatsVersion)) return true
+    // A new cluster accepts no schema until its members have published their versions.
+    return !versions.canRequire(rulesVersion) && !versions.hasOlderMember(exactFormatsVersion)
   }
 
   /** The caller may be unable to read these prefixes, and learns no more than a rejected writer. */
@@ -130,8 +148,10 @@ export class RuleService implements StoreRules {
       const rule = state.keyValues.rules.get(toByteString(request.prefix))
       return submit(ChangeRule.create({ request: withKeptLimit(request, rule) }))
     }
-    const { setSchema } = request
-    if (setSchema === undefined) return submit(ChangeRule.create({ request }))
+    if (request.setSchema === undefined) return submit(ChangeRule.create({ request }))
+    // This member may have yet to apply the last member's upgrade.
+    if (!versions.canRequire(exactFormatsVersion)) await node.readIndex(options)
+    const setSchema = { ...request.setSchema, exactFormats: this.#hasExactFormats() }
     const response = await ruleGate.setSchema(
       { ...request, setSchema },
       options,

@@ -8,6 +8,7 @@ import { ResponseHeader } from './etcdserverpb-header.js'
 export interface PrefixSchema {
   files: readonly SchemaFile[]
   expands: boolean
+  exactFormats: boolean
 }
 
 export const PrefixSchema: MessageCodec<PrefixSchema> = {
@@ -15,6 +16,7 @@ export const PrefixSchema: MessageCodec<PrefixSchema> = {
   create: (init = {}) => ({
     files: init.files ?? [],
     expands: init.expands ?? false,
+    exactFormats: init.exactFormats ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -29,6 +31,7 @@ export const PrefixSchema: MessageCodec<PrefixSchema> = {
 function readPrefixSchema(reader: Reader): PrefixSchema {
   const files: SchemaFile[] = []
   let expands = false
+  let exactFormats = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -41,6 +44,9 @@ function readPrefixSchema(reader: Reader): PrefixSchema {
       case 16:
         expands = reader.bool()
         break
+      case 24:
+        exactFormats = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -48,10 +54,12 @@ function readPrefixSchema(reader: Reader): PrefixSchema {
   return {
     files,
     expands,
+    exactFormats,
   }
 }
 
 function writePrefixSchema(message: PrefixSchema, writer: Writer): void {
+  if (message.exactFormats) writer.bool(24, message.exactFormats)
   if (message.expands) writer.bool(16, message.expands)
   for (let index = message.files.length - 1; index >= 0; index--) {
     const mark = writer.mark()
@@ -288,6 +296,7 @@ export interface ListRulesResponse {
   header: ResponseHeader | undefined
   rules: readonly RuleSummary[]
   fullPrefixes: readonly Buffer[]
+  exactFormats: boolean
 }
 
 export const ListRulesResponse: MessageCodec<ListRulesResponse> = {
@@ -296,6 +305,7 @@ export const ListRulesResponse: MessageCodec<ListRulesResponse> = {
     header: init.header,
     rules: init.rules ?? [],
     fullPrefixes: init.fullPrefixes ?? [],
+    exactFormats: init.exactFormats ?? false,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -311,6 +321,7 @@ function readListRulesResponse(reader: Reader): ListRulesResponse {
   let header: ResponseHeader | undefined
   const rules: RuleSummary[] = []
   const fullPrefixes: Buffer[] = []
+  let exactFormats = false
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -330,6 +341,9 @@ function readListRulesResponse(reader: Reader): ListRulesResponse {
       case 26:
         fullPrefixes.push(reader.bytes())
         break
+      case 32:
+        exactFormats = reader.bool()
+        break
       default:
         reader.skip(tag)
     }
@@ -338,10 +352,12 @@ function readListRulesResponse(reader: Reader): ListRulesResponse {
     header,
     rules,
     fullPrefixes,
+    exactFormats,
   }
 }
 
 function writeListRulesResponse(message: ListRulesResponse, writer: Writer): void {
+  if (message.exactFormats) writer.bool(32, message.exactFormats)
   for (let index = message.fullPrefixes.length - 1; index >= 0; index--) {
     writer.bytes(26, message.fullPrefixes[index] as Buffer)
   }

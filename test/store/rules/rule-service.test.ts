@@ -24,7 +24,10 @@ test('a schema is set only if the stored settings match, and is read on any memb
   )
   await wait(put(leader, 'shop/discount', '5'))
   await wait(setSchema(leader, 'shop/', shop))
-  expect((await wait(follower.rules.schema({ prefix }))).schema).toEqual(schemaOf(shop))
+  expect((await wait(follower.rules.schema({ prefix }))).schema).toEqual({
+    ...schemaOf(shop),
+    exactFormats: true,
+  })
   await wait(leader.rules.change({ prefix, removeSchema: true }))
   await expect(wait(follower.rules.schema({ prefix }))).rejects.toThrow('"shop/" has no schema')
   await wait(put(follower, 'shop/discount', '500'))
@@ -113,6 +116,28 @@ test('a schema that expands needs 0.12.0 on every member', async () => {
   const changed = store.rules.change({ prefix, setExpandingSchema: schemaOf(shop) })
   expect(await rejection(started.wait(changed))).toBe('not-capable')
 })
+
+test.each([
+  ['0.11.0', false],
+  ['0.12.0', true],
+])(
+  'with a member on %s, exact formats are %s, whatever the request says',
+  async (version, isExact) => {
+    await using started = await startWithRules(3, {}, version)
+    const { cluster, wait } = started
+    const [store, other] = cluster.all() as [Store, Store]
+    const schema = {
+      ...schemaOf({ properties: { url: { format: 'uri' } } }),
+      exactFormats: !isExact,
+    }
+    await wait(store.rules.change({ prefix, setSchema: schema }))
+    expect((await wait(other.rules.list({}))).exactFormats).toBe(isExact)
+    expect((await wait(other.rules.schema({ prefix }))).schema?.exactFormats).toBe(isExact)
+    await wait(put(other, 'shop/url', 'http://db:5432'))
+    const [loose] = await wait(Promise.allSettled([put(other, 'shop/url', 'http://db:port')]))
+    expect(loose.status).toBe(isExact ? 'rejected' : 'fulfilled')
+  },
+)
 
 test('a schema defers references until it is set again without expanding', async () => {
   await using started = await startWithRules(1)

@@ -13,7 +13,11 @@ import { bytes } from '../../support/requests.js'
 import { type ClusterOptions, idOf, type Store, StoreCluster } from '../store-cluster.js'
 
 export function schemaOf(root: object): PrefixSchema {
-  return { files: [{ name: 'schema.json', json: JSON.stringify(root) }], expands: false }
+  return {
+    files: [{ name: 'schema.json', json: JSON.stringify(root) }],
+    expands: false,
+    exactFormats: false,
+  }
 }
 
 export const setSchema = (store: Store, prefix: string, root: object) =>

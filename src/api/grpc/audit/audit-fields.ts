@@ -139,7 +139,7 @@ function ruleFields(request: Partial<ChangeRuleRequest>): AuditFields {
   const kind = kinds.find((each) => request[each])
   return {
     operation: kind && ruleChanges[kind],
-    schemaDigest: setSchema && digestOfSchema(setSchema),
+    schemaDigest: setSchema && digestOfSchema({ ...setSchema, exactFormats: false }),
     quotaBytes: setQuota?.bytes || undefined,
     writesPerSecond: setQuota?.writesPerSecond || undefined,
   }

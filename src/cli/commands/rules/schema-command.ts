@@ -2,7 +2,13 @@ import { fromByteString, rangeOf, toByteString } from '../../../base/encoding/by
 import { parsePrintableJson } from '../../../base/encoding/exact-json.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode, MetastoreError } from '../../../base/errors/errors.js'
-import { changeRule, getSchema, listRules, type RemoteStore } from '../../../client/index.js'
+import {
+  changeRule,
+  getSchema,
+  hasExactFormats,
+  listRules,
+  type RemoteStore,
+} from '../../../client/index.js'
 import { readPrefix } from '../../../client/stored-entries.js'
 import {
   describeLeasedSettings,
@@ -54,9 +60,11 @@ export async function setSchema(
       await warnOfLeases()
       return printPreview({ action: `set ${subject}`, fields }, command, process)
     }
-    await changeRule(store, { prefix, setSchema: { files, expands } }, { reason }).catch((error) =>
-      listViolations(error, store, name, { files, expands }),
-    )
+    await changeRule(
+      store,
+      { prefix, setSchema: { files, expands, exactFormats: false } },
+      { reason },
+    ).catch((error) => listViolations(error, store, name, { files, expands }))
     await warnOfLeases()
     return printResult([`Set ${subject}`], fields, command, process)
   })
@@ -79,8 +87,9 @@ async function checkStoredSettings(
 async function problemsOf(
   store: RemoteStore,
   prefix: string,
-  schema: SchemaBundle,
+  given: SchemaBundle,
 ): Promise<string[]> {
+  const schema = { ...given, exactFormats: await hasExactFormats(store) }
   const { checkPrefixes } = await import('../shared/prefix-check.js')
   const found = await checkPrefixes(store, [toByteString(Buffer.from(prefix))], () => schema)
   return found?.problems ?? []

@@ -145,10 +145,12 @@ export function digestOfSettings(settings: readonly StoredSetting[]): Buffer {
 }
 
 /** A hexadecimal SHA-256 of the files' names and contents. */
-export function digestOfSchema({ files, expands }: PrefixSchema): string {
+export function digestOfSchema({ files, expands, exactFormats }: PrefixSchema): string {
   const hash = new FieldHash()
   for (const { name, json } of files) {
     hash.add(toByteString(Buffer.from(name))).add(toByteString(Buffer.from(json)))
   }
-  return hash.digest().toString('hex') + (expands ? '+expands' : '')
+  return (
+    hash.digest().toString('hex') + (expands ? '+expands' : '') + (exactFormats ? '+exact' : '')
+  )
 }

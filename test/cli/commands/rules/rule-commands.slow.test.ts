@@ -301,3 +301,16 @@ test('a change that the stored schema rejects fails its dry run, and says that n
     expect(await run(`${line} --dry-run`), line).toMatchObject({ code: 0, err: '' })
   }
 })
+
+test('a dry run checks formats as the server does', async () => {
+  save('url.json', '{"properties":{"url":{"format":"uri"}}}')
+  await run('put shop/url http://db:port')
+  for (const flag of [' --dry-run', '']) {
+    expect(await run(`schema set shop ~/url.json${flag}`)).toEqual(failure(1, '"shop/url" must'))
+  }
+  await run('put shop/url http://db:5432')
+  expect(await run('schema set shop ~/url.json')).toMatchObject({ code: 0 })
+  for (const flag of [' --dry-run', '']) {
+    expect(await run(`put shop/url http://db:port${flag}`)).toEqual(failure(1, '"shop/url" must'))
+  }
+})
