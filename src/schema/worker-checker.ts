@@ -197,7 +197,7 @@ class WorkerChecker implements SchemaChecker {
   }
 }
 
-const tooSlow = `the check took more than ${schemaCheckMs / 1000} s; simplify the schema's patterns`
+const tooSlow = `the check took more than ${schemaCheckMs / 1000} s, including compiling the schema; split a large schema across smaller prefixes, or simplify slow patterns`
 
 /** A thread has no say in what it receives, so that must fit before it is sent. */
 function receivedBytesOf(request: WorkerRequest): number {

@@ -64,7 +64,7 @@ test('a slow pattern fails after 6 s at most, and holds one thread even if its c
     .poll(() => clock.advance(6000).then(() => Promise.race([next, undefined])))
     .toMatchObject({
       code: 'schema-check-failed',
-      message: `cannot check "p/" against its schema: the check took more than 2 s; simplify the schema's patterns`,
+      message: `cannot check "p/" against its schema: the check took more than 2 s, including compiling the schema; split a large schema across smaller prefixes, or simplify slow patterns`,
     })
   expect(await check(quick('p/'))).toBe(1)
 })
