@@ -60,6 +60,11 @@ export interface LivePrefixesOptions {
   /** Hears of each snapshot from the cluster, ahead of the callbacks below, and of denied reads. */
   readonly reporter?: Pick<Reporter, 'read' | 'responded' | 'run' | 'fail'> | undefined
   /**
+   * Reads what `accept` needs, before each snapshot from the cluster. It does not delay a start from
+   * the cache, and its failure is that of a read, so the snapshot is loaded again and not rejected.
+   */
+  readonly prepare?: ((signal: CancelSignal) => Promise<void>) | undefined
+  /**
    * Receives each snapshot that differs from the one before, never concurrently. It throws to
    * reject the snapshot, which then is not cached.
    */
@@ -236,7 +241,7 @@ export class LivePrefixes {
   }
 
   #runSession(source: CancelSource, onInSync: () => void): Promise<unknown> {
-    const { calls, clock, prefixes, exact, reporter } = this.#options
+    const { calls, clock, prefixes, exact, reporter, prepare } = this.#options
     const { datesChanges = reporter !== undefined } = this.#options
     const ranges = prefixes.map((key) =>
       exact ? { key, rangeEnd: keyAfter(key) } : prefixRange(toByteString(key)),
@@ -268,6 +273,7 @@ export class LivePrefixes {
         const changedAt = isLoad ? await dateLoad(snapshot, known) : snapshot.revision
         dated = { ...snapshot, changedAt }
       }
+      if (prepare) await prepare(source)
       await this.#turns.run(() => this.#offer(dated, isLost, isLoad))
     }
     return new PrefixesSession({

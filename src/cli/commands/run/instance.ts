@@ -42,6 +42,7 @@ import {
   layersOf,
   VariableError,
 } from './environment.js'
+import { ExpandingSchemas } from './expanding-schemas.js'
 import { SchemaError } from './settings-schema.js'
 
 const defaultKillTimeoutMs = 10_000
@@ -97,7 +98,7 @@ export class Instance {
     }
   }
 
-  /** Resolves with the exit code. Call it once. It uses only the {@link StoreCalls}. */
+  /** Resolves with the exit code. Call it once. Only `--expand` needs more than the {@link StoreCalls}. */
   async run(calls: StoreCalls & Rpc): Promise<number> {
     const { prefixes, required, onChange, under, variables: options } = this.#settings
     const { readyTimeoutMs, minReadyMs, bakeMs, killTimeoutMs } = this.#settings
@@ -107,7 +108,8 @@ export class Instance {
     const onError = (error: unknown): void => {
       report(`${this.#started ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
     }
-    const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, warn)
+    const schemas = this.#schemasOn(calls)
+    const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, schemas, warn)
     let live: LivePrefixes | undefined
     const reporter = reporterOf(under, calls, { prefixes }, stderr, { clock, identity })
     const workedBefore = (): Environment | undefined =>
@@ -173,6 +175,7 @@ export class Instance {
         signal,
         reporter,
         awaitsVerdict: true,
+        prepare: schemas && ((session) => schemas.refresh(session)),
         accept: (snapshot) => {
           const values = environmentOf(snapshot)
           supervisor.offer(values)
@@ -211,6 +214,11 @@ export class Instance {
     }
   }
 
+  #schemasOn(server: Rpc): ExpandingSchemas | undefined {
+    const { prefixes, variables } = this.#settings
+    return variables.expands ? new ExpandingSchemas(server, prefixes, variables.names) : undefined
+  }
+
   #readinessOf(
     probe: Probe<Environment> | undefined,
     report: (message: string) => void,
@@ -225,6 +233,7 @@ export class Instance {
 /** Turns snapshots into checked environments, and remembers which came from which. */
 function environmentsOf(
   { prefixes, variables: options, checkSchema }: InstanceSettings,
+  schemas: ExpandingSchemas | undefined,
   warn: (message: string) => void,
 ) {
   const sources = new WeakMap<Environment, PrefixSnapshot>()
@@ -233,6 +242,7 @@ function environmentsOf(
     const layers = expandedLayers(layersOf(snapshot, prefixes), options)
     const environment = buildEnvironment(layers, options)
     checkSchema?.(layers)
+    schemas?.check(layers)
     sources.set(environment, snapshot)
     return environment
   }
@@ -272,7 +282,10 @@ function warnAbout(
 }
 
 function objectionTo(error: unknown, names: NameStyle): Objection {
-  if (error instanceof SchemaError) return { reason: 'the keys do not match --schema; see the log' }
+  if (error instanceof SchemaError) {
+    const schema = error.isStored ? 'the stored schema' : '--schema'
+    return { reason: `the keys do not match ${schema}; see the log` }
+  }
   if (!(error instanceof VariableError)) return objectionOf(error)
   // Such a style makes names from the fields inside a value, and the problems quote those names.
   if (splitsValues(names)) return { reason: 'the keys cannot be made into variables; see the log' }

@@ -5,7 +5,15 @@ import { mergeNested } from '../../../transfer/keys/index.js'
 import { encodedLayers, type Layer } from './environment.js'
 
 /** Its message can name the fields inside a value, so it is only for the log. */
-export class SchemaError extends Error {}
+export class SchemaError extends Error {
+  /** Whether the schema is the server's, and not that of `--schema`. */
+  readonly isStored: boolean
+
+  constructor(message: string, { isStored = false } = {}) {
+    super(message)
+    this.isStored = isStored
+  }
+}
 
 /** Returns a function that throws unless the merged layers match the JSON Schema in a file. */
 export async function readSchemaCheck(

@@ -1,5 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { CancelSource } from '../../../../src/base/async/cancel-signal.js'
+import { ExpandingSchemas } from '../../../../src/cli/commands/run/expanding-schemas.js'
 import { applyImport } from '../../../../src/cli/commands/transfer/apply-import.js'
 import { connectStore } from '../../../../src/client/index.js'
 import { planImport, readImportFile } from '../../../../src/transfer/index.js'
@@ -157,4 +159,39 @@ test('--expand leaves a reference to the instance, and a copied schema keeps tha
   expect(await run('--prefix b/', settings)).toMatchObject({ code: 0 })
   const instance = await cli(`run --prefix b/ --expand --schema ${file} -- true`)
   expect(instance.err).toContain('"b/port" must be integer')
+})
+
+test('run --expand checks expanded values against the stored schemas in its prefixes', async () => {
+  const { client, cli } = await start({ expandSchemas: true })
+  const run = (flags: string) => cli(`run ${flags} --expand -- true`)
+  await client.put('app/shop/discount', `\${NOPE:-999}`)
+  await client.put('prod/discount', '5')
+  for (const prefix of ['app/shop/', 'app/']) {
+    const { code, err } = await run(`--prefix ${prefix}`)
+    expect(code).not.toBe(0)
+    expect(err).toMatch(/schema of "app\/shop\/".*"app\/shop\/discount" must be .*50/)
+  }
+  expect(await run('--prefix prod/')).toMatchObject({ code: 0 })
+  await client.put('app/shop/discount', `\${NOPE}`)
+  expect(await run('--prefix app/shop/ --prefix prod/')).toMatchObject({ code: 0 })
+  await client.put('app/shop/discount', `\${NOPE:-50}`)
+  expect(await run('--prefix app/shop/')).toMatchObject({ code: 0 })
+})
+
+test('an instance sees a schema that is set later, and keeps it when a read fails', async () => {
+  const { endpoints, cli } = await start({ expandSchemas: true })
+  const store = connectStore(endpoints, {})
+  onTestFinished(() => store.close())
+  const schemas = new ExpandingSchemas(store, ['b/'], undefined)
+  const check = () => schemas.check([{ prefix: 'b/', entries: [['discount', Buffer.from('999')]] }])
+  const source = new CancelSource()
+  await schemas.refresh(source)
+  expect(check).not.toThrow()
+  await cli('put b/name shop')
+  expect(await cli('schema copy app/shop/ b/')).toMatchObject({ code: 0 })
+  await schemas.refresh(source)
+  expect(check).toThrow('"b/discount" must be')
+  source.abort(new Error('canceled'))
+  await expect(schemas.refresh(source)).rejects.toThrow()
+  expect(check).toThrow('"b/discount" must be')
 })
