@@ -28,6 +28,7 @@ async function haltedJob() {
   return {
     job,
     instances,
+    compact: async () => runLine(`compact ${await server.client.put('other', '')} --yes`, env),
     async follow({ commands: [command] }: Remedy) {
       const script = `metastore() { "$0" "${main}" "$@"; }; ${command}`
       const args = ['-c', script, process.execPath]
@@ -45,6 +46,16 @@ test('the printed retry gives a halted change a new trial', async () => {
   await follow(remedyIn(out, 'retry-trial'))
   expect(await job('new')).toMatchObject({ code: 0 })
   expect(await instances('--check')).toMatchObject({ code: 0 })
+})
+
+test('the printed retry starts a process whose stable values are compacted', async () => {
+  const { job, compact, follow } = await haltedJob()
+  await compact()
+  const { code, err } = await job('new')
+  expect(code).not.toBe(0)
+
+  await follow(remedyIn(err, 'replace-or-retry-trial'))
+  expect(await job('new')).toMatchObject({ code: 0 })
 })
 
 test('the printed promotion starts a version that rejects the stable values', async () => {

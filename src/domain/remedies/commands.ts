@@ -124,6 +124,11 @@ export const commandRemedies = {
     commands: ({ command }) => [command],
     text: ([retry]) => `If they are not at fault: ${retry}`,
   }),
+  'replace-or-retry-trial': safe<'reports'>({
+    commands: ({ reports }) => [`metastore instances ${reports} --retry`],
+    text: ([retry]) =>
+      `before you start again, write values that work, or if these are not at fault, run: ${retry}`,
+  }),
   'promote-stored-values': destructive<'reports'>({
     commands: ({ reports }) => [`metastore instances ${reports} --promote`],
     text: ([promote]) => `to make those stable, run: ${promote}`,

@@ -1,6 +1,6 @@
 // Decides what a process starts with, unless it is admitted to a trial first. It is pure.
 
-import { shellWord } from '../../base/encoding/quoting.js'
+import { quote, shellWord } from '../../base/encoding/quoting.js'
 import { advise } from '../../domain/remedies/advise.js'
 import { isRunning } from '../fleet/rollout-record.js'
 import { lastPutOf } from '../source/change-revision.js'
@@ -24,8 +24,8 @@ export interface Start<Values> {
 }
 
 export type StartDecision<Values> =
-  | { readonly kind: 'wait' }
-  | { readonly kind: 'start'; readonly choice: Choice<Values>; readonly warning?: string }
+  | { readonly kind: 'wait'; readonly warning?: string }
+  | { readonly kind: 'start'; readonly choice: Choice<Values> }
   | { readonly kind: 'fail'; readonly problem: string }
 
 const wait = { kind: 'wait' } as const
@@ -36,7 +36,11 @@ export function decideStart<Values>(start: Start<Values>): StartDecision<Values>
     case 'unread':
       return isOverdue && cached ? { kind: 'start', choice: cached } : wait
     case 'unreadable':
-      return { kind: 'start', choice: cached ?? offered }
+      if (cached) return { kind: 'start', choice: cached }
+      return {
+        kind: 'wait',
+        warning: `waiting to start until the rollout state under ${quote(start.under)} can be read, because the stored values may be halted`,
+      }
     case 'absent':
       // The first record comes first, so that no later start can take a further change for the first.
       return isOverdue || !start.isStored ? { kind: 'start', choice: offered } : wait
@@ -59,11 +63,29 @@ function stableOf<Values>(view: RecordView<Values>, start: Start<Values>): Start
   if (choice !== undefined) return { kind: 'start', choice }
   const subject = `the stable values, of revision ${lastPutOf(view.record.stable.state)},`
   if (view.stable.kind === 'lost') {
-    const warning = `${subject} are compacted and not cached; starting with the stored values`
-    return { kind: 'start', choice: start.offered, warning }
+    return withoutStable(`${subject} are compacted and not cached`, view, start)
   }
   if (isRunning(view.record.trial)) return wait
   const remedy = advise('promote-stored-values', { reports: shellWord(start.under) })
   const problem = `${subject} are not valid for this version of the service, and no trial of the stored values is running; ${remedy}`
+  return { kind: 'fail', problem }
+}
+
+/**
+ * Only an admission can supply values. A process does not wait for a trial that has stopped,
+ * because a paused one repeats only once every instance is ready.
+ */
+function withoutStable<Values>(
+  cause: string,
+  view: RecordView<Values>,
+  start: Start<Values>,
+): StartDecision<Values> {
+  const { trial } = view.record
+  if (trial === undefined || mayBeAdmitted(view, start)) {
+    const warning = `${cause}; waiting to start until a trial admits this instance, or succeeds`
+    return { kind: 'wait', warning }
+  }
+  const remedy = advise('replace-or-retry-trial', { reports: shellWord(start.under) })
+  const problem = `${cause}, and the trial of the stored values is ${trial.stage.name}; ${remedy}`
   return { kind: 'fail', problem }
 }

@@ -67,6 +67,7 @@ export class Follower<Values> {
   #cached: Choice<Values> | undefined
   #knowledge: Knowledge<Values> = { kind: 'unread' }
   #isOverdue = false
+  #waitWarning: string | undefined
   #run: Run<Values> | undefined
   /** The invitation that this instance has accepted. */
   #accepts: number | undefined
@@ -320,9 +321,12 @@ export class Follower<Values> {
     const isOverdue = this.#isOverdue
     const decision = decideStart({ knowledge, offered, isStored, cached, isOverdue, under })
     if (decision.kind === 'fail') this.#chosen.abort(configurationError(decision.problem))
+    if (decision.kind === 'wait' && decision.warning && decision.warning !== this.#waitWarning) {
+      this.#waitWarning = decision.warning
+      onWarning(decision.warning)
+    }
     if (decision.kind !== 'start') return
-    const { choice, warning } = decision
-    if (warning !== undefined) onWarning(warning)
+    const { choice } = decision
     if (!hasSameContents(choice.snapshot, offered.snapshot)) {
       report(`starting with the stable values, of revision ${changeRevisionOf(choice.snapshot)}`)
     }

@@ -101,15 +101,50 @@ describe('a new instance without a cache', () => {
     }),
   )
 
-  test('says that they are compacted, and tries the stored values', () =>
-    play(2, ['ready'], async (t) => {
-      await t.set('crash-9')
+  test.each(['crash-9', 'crash-9, set b good'])(
+    'does not start with %s if the stable values are compacted',
+    (change) =>
+      play(2, ['ready', 'uncached'], async (t) => {
+        const [value, later = 'sleep 0'] = change.split(', ')
+        await t.set(value)
+        await t.perform(`sleep 20, ${later}, sleep 20, compact`)
+        const starts = t.starts(value)
+        t.fleet.add()
+        await t.pass(30)
+        expect([t.serving(), t.starts(value)]).toEqual([[old, old, 'down'], starts])
+        expect(t.log.join('\n')).toMatch(/are compacted and not cached, .* is halted; .* --retry/)
+      }),
+  )
+
+  test('waits for its turn in a trial if they are compacted', () =>
+    play(2, ['ready', 'uncached'], async (t) => {
+      await t.set('good-9')
       await t.perform('sleep 5, compact')
-      const { record } = t.fleet.add()
-      await t.pass(1)
-      expect(record.runs[0].values.a).toBe('crash-9')
-      expect(t.log.join('\n')).toMatch(/the stable values, of revision \d+, are compacted/)
+      t.fleet.add()
+      await t.pass(30)
+      expect(t.starts('good-9')).toBe(1)
+      expect(t.log.filter((line) => line.includes('waiting to start'))).toHaveLength(1)
+      await t.pass(120)
+      expect(t.serving()).toEqual(all(3, 'good-9'))
     }))
+
+  test.each([
+    [old, 2, (t: Tools) => t.set(old)],
+    [old, 0, (t: Tools) => t.set(old)],
+    ['good-9', 2, (t: Tools) => t.perform('retry')],
+    ['good-9', 0, (t: Tools) => t.perform('retry')],
+  ])('starts with %s beside %i others after the remedy for a halt', (value, others, remedy) =>
+    play(2, [...brief, 'uncached'], async (t) => {
+      await t.set('good-9')
+      await t.perform(`sleep 3, crash last, sleep 30, scale ${others}, sleep 30, compact`)
+      t.fleet.add()
+      await t.pass(10)
+      expect(t.serving()).toEqual([...all(others, old), 'down'])
+      await remedy(t)
+      await t.pass(90)
+      expect([t.serving(), await t.stage()]).toEqual([all(others + 1, value), undefined])
+    }),
+  )
 })
 
 describe('a good change', () => {
@@ -258,6 +293,6 @@ describe('an unusable record', () => {
       await t.put(`${folder}record`, encodeRecord(record))
       const pod = t.fleet.add()
       await t.pass(1)
-      expect(pod.record.runs[0].values.a).toBe('crash-9')
+      expect(pod.record.runs).toEqual([])
     }))
 })

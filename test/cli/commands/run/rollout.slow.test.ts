@@ -73,21 +73,33 @@ test('a start outlasts its wait for an admission, which a killed instance holds 
   expect([code, output]).toEqual([0, expect.stringMatching(/^has [13]$/m)])
 })
 
-test.each([
-  ['no access', [], 'has 2'],
-  ['read access', ['--read', 'instances/'], 'has 1'],
-])('a user with %s to the reports is warned, and its program runs', async (_, grant, values) => {
+/** The stable value is 1 and the stored one 2. The user of the result has `grant` beside the settings. */
+async function openRestricted(...grant: string[]) {
   const { client, env, optionsOf } = await open()
   await runLine(`${rolling} -- true`, env)
   await client.put('web/a', '2')
   await runLine(['user', 'add', 'web', '--read', 'web/', ...grant, '--password-stdin'], env, secret)
   await runLine('auth enable --password-stdin', env, secret)
   const options = optionsOf(`--ready true --user web:${secret}`, 'echo has $A; exec sleep 600')
+  return { env, options }
+}
+
+test('a user who may only read the reports is warned, and its program runs', async () => {
+  const { options } = await openRestricted('--read', 'instances/')
   await using service = await StartedProcess.start(options)
   await expect.poll(() => service.output).toMatch(/cannot write the report.*permission denied/)
-  expect(service.output).toContain(values)
+  expect(service.output).toContain('has 1')
   expect((await service.stop()).code).toBe(143)
   expect(service.output.match(/cannot take part.*/g)).toEqual([
     expect.stringContaining('read and write access to "instances/"'),
   ])
+})
+
+test('a start waits until its user may read the rollout state', async () => {
+  const { env, options } = await openRestricted()
+  await using service = await StartedProcess.start({ ...options, readyText: 'waiting to start' })
+  expect(service.output).toContain('read and write access to "instances/"')
+  expect(service.output).not.toMatch(/^has /m)
+  await runLine(`user add web --read instances/ --write instances/ --user root:${secret}`, env)
+  await expect.poll(() => service.output, { timeout: 20_000 }).toMatch(/^has /m)
 })
