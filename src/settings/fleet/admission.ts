@@ -1,9 +1,23 @@
 // Chooses the instances that may switch their values. It is the last step of `reconcile`.
 
 import { invariant } from '../../base/errors/errors.js'
-import { hasRecovered, isAhead, isSwitching, liveOf, type Member, runs } from './fleet-members.js'
+import {
+  hasRecovered,
+  isAhead,
+  isHealthy,
+  isSwitching,
+  liveOf,
+  type Member,
+  runs,
+} from './fleet-members.js'
 import { type Health, isServing } from './member-status.js'
-import { type Invitation, type RolloutRecord, recordLimits, targetOf } from './rollout-record.js'
+import {
+  type Invitation,
+  isRunning,
+  type RolloutRecord,
+  recordLimits,
+  targetOf,
+} from './rollout-record.js'
 
 /** The less an instance has to lose, the sooner it switches. */
 const precedence: Record<Health, number> = { waiting: 0, down: 1, starting: 2, ready: 3, proven: 3 }
@@ -22,24 +36,53 @@ export function admit(
   const isAway = (each: Member): boolean =>
     !isServing(each) || (admitted.has(each.name) && isSwitching(each))
   let room = quarter - live.filter(isAway).length
-  const chosen = candidatesOf(record, members)
-    .filter(({ name }) => !admitted.has(name))
+  const candidates = candidatesOf(record, members).filter(({ name }) => !admitted.has(name))
+  const failing = new Set(failingAmong(candidates, record, members))
+  const chosen = candidates
+    .filter((each) => !failing.has(each))
     .filter((each) => !isServing(each) || runs(each, targetOf(record)) || room-- > 0)
     .slice(0, Math.max(0, width - wave.length))
+  const rescued = [...failing].slice(
+    0,
+    Math.max(0, recordLimits.wave - wave.length - chosen.length),
+  )
   const earlier = new Map(record.invited.map((each) => [each.instance, each]))
   const invited: Invitation[] = []
   const accepted: string[] = []
-  for (const { name, accepts } of chosen) {
+  for (const each of [...chosen, ...rescued]) {
+    const { name, accepts } = each
     const invitation = earlier.get(name)
     if (invitation !== undefined && invitation.id === accepts) accepted.push(name)
     else if (invitation !== undefined) invited.push(invitation)
-    else if (wave.length === 0) invited.push({ id: nextId, instance: name })
+    else if (wave.length === 0 || failing.has(each)) invited.push({ id: nextId, instance: name })
   }
   invariant(
-    accepted.length === 0 || wave.length + accepted.length <= width,
+    accepted.length <= Math.max(0, width - wave.length) + rescued.length,
     'an admission must not widen the wave beyond its limit',
   )
   return { ...record, invited, wave: [...wave, ...accepted] }
+}
+
+/** The candidates that fail without the change. They need no wave once an instance is healthy with it. */
+function failingAmong(
+  candidates: readonly Member[],
+  record: RolloutRecord,
+  members: readonly Member[],
+): Member[] {
+  const { stable, trial } = record
+  const ahead = liveOf(members).filter((each) => isAhead(each, record))
+  // In an outage, the probes of those with the change fail before any other instance is down.
+  const works =
+    ahead.some(isHealthy) && ahead.every((each) => isHealthy(each) || each.health === 'starting')
+  if (!isRunning(trial) || !works) return []
+  const down = candidates.filter(({ health }) => health === 'down')
+  if (trial?.stage.name !== 'baking') return down
+  // A program that exits with the stable values comes back as a new instance.
+  const exited = members.filter(
+    (each) => each.hasLeft && each.health === 'down' && runs(each, stable),
+  )
+  const vacancies = Math.max(0, exited.length - Math.max(0, record.wave.length - 1))
+  return [...down, ...candidates.filter(({ health }) => health === 'waiting').slice(0, vacancies)]
 }
 
 /** A wave ends as a whole, because every instance receives each write of the record. */
@@ -78,7 +121,8 @@ function candidatesOf(record: RolloutRecord, members: readonly Member[]): Member
       return [...ahead, ...behind]
     case 'spreading':
       // An unhealthy program gives up its values only in a wave, so an outage cannot restart them all.
-      return [...down(ahead), ...behind]
+      // Nobody gets the change meanwhile.
+      return down(ahead).length > 0 ? down(ahead) : behind
     case 'checking':
     case 'paused':
       return hasRecovered(trial, members) ? down(behind) : []

@@ -41,6 +41,10 @@ export interface MemberStatus {
   readonly failure?: MemberFailure | undefined
   /** The trial after whose failure the program has become ready. */
   readonly recoveredIn?: number | undefined
+  /** The trial's `lastBake`, once the instance has known of it for the bake time or finished a job. */
+  readonly outlasted?: number | undefined
+  /** The program has the values of the trial and is not down yet, but its last probe has failed. */
+  readonly isFaltering?: boolean | undefined
   /** What remains of the bake time, rounded up to 5 s. Only for display. */
   readonly bakeLeftMs?: number | undefined
 }
@@ -60,22 +64,35 @@ export function parseMember(json: unknown): MemberStatus | undefined {
 
 /** Keeps the known fields, in a fixed order and within their limits. */
 function normalized(status: MemberStatus): MemberStatus {
-  const { health, runs, accepts, refuses, recoveredIn, bakeLeftMs } = status
+  const { health, runs, accepts, refuses, recoveredIn, outlasted, isFaltering, bakeLeftMs } = status
   const failure = status.failure && {
     trial: status.failure.trial,
     reason: abridge(status.failure.reason, maxReasonBytes),
     stableFailsToo: status.failure.stableFailsToo,
   }
-  return { health, runs, accepts, refuses, failure, recoveredIn, bakeLeftMs }
+  return {
+    health,
+    runs,
+    accepts,
+    refuses,
+    failure,
+    recoveredIn,
+    outlasted,
+    isFaltering,
+    bakeLeftMs,
+  }
 }
 
 function isMember(json: unknown): json is MemberStatus {
   if (!isObject(json) || json.format !== currentFormat('fleetMember')) return false
-  const { health, runs, accepts, refuses, failure, recoveredIn, bakeLeftMs } = json
+  const { health, runs, accepts, refuses, failure, recoveredIn, outlasted, bakeLeftMs } = json
   return (
     healths.some((each) => each === health) &&
     isListOf(runs, isCount) &&
-    [accepts, refuses, recoveredIn, bakeLeftMs].every((n) => n === undefined || isCount(n)) &&
+    [accepts, refuses, recoveredIn, outlasted, bakeLeftMs].every(
+      (n) => n === undefined || isCount(n),
+    ) &&
+    typeof (json.isFaltering ?? false) === 'boolean' &&
     (failure === undefined ||
       (isObject(failure) &&
         isCount(failure.trial) &&

@@ -1,7 +1,16 @@
 // Every decision of a coordinator, as pure functions without a clock. ../rollout/README.md explains the rules.
 
 import { admit } from './admission.js'
-import { hasRecovered, isAhead, isSwitching, liveOf, type Member, runs } from './fleet-members.js'
+import {
+  hasRecovered,
+  isAhead,
+  isHealthy,
+  isSwitching,
+  isVeteran,
+  liveOf,
+  type Member,
+  runs,
+} from './fleet-members.js'
 import { isSameState, type SettingsState } from './instance-report.js'
 import { isServing } from './member-status.js'
 import {
@@ -9,14 +18,13 @@ import {
   isRunning,
   maxRepeats,
   type RolloutRecord,
+  recordLimits,
   type Stage,
   type Trial,
   type Version,
 } from './rollout-record.js'
 
 const maxLost = 2
-/** A late failure hits the first instances first, so the record need not name the whole fleet. */
-const maxPioneers = 16
 
 export interface StoredValues {
   readonly state: SettingsState
@@ -24,6 +32,8 @@ export interface StoredValues {
   readonly sameAs: readonly number[]
   /** The IDs of those that differ at most in leased keys. */
   readonly alike: readonly number[]
+  /** Whether a key that the trial has changed has its stable value again. */
+  readonly undoesPart: boolean
 }
 
 export interface Facts {
@@ -50,7 +60,8 @@ export function reconcile(record: RolloutRecord, facts: Facts): RolloutRecord {
   // A start is not cut short by a newer change, but nobody else is admitted to the old one.
   const isBusy = members.some((each) => isSwitching(each) && judged.wave.includes(each.name))
   if (isBusy && versionOf(followed) !== versionOf(judged)) return { ...judged, invited: [] }
-  return withPioneers(admit(conclude(followed, facts), members, nextId), members)
+  const concluded = conclude(followed, facts, record.trial?.stage.name === 'baking')
+  return withPioneers(admit(concluded, members, nextId), members)
 }
 
 /** Begins a trial that has halted or paused again. Returns any other record as it is. */
@@ -65,8 +76,13 @@ export function promoted(record: RolloutRecord, stable: Version): RolloutRecord 
   return { ...record, stable, trial: undefined, invited: [] }
 }
 
-function begin(record: RolloutRecord, version: Version, id: number, repeats = 0): RolloutRecord {
-  const trial: Trial = { id, version, stage: { name: 'baking' }, lost: 0, repeats }
+function begin(
+  record: RolloutRecord,
+  version: Version,
+  id: number,
+  origin: Partial<Pick<Trial, 'repeats' | 'followsUndo'>> = {},
+): RolloutRecord {
+  const trial: Trial = { id, version, stage: { name: 'baking' }, lost: 0, repeats: 0, ...origin }
   return { ...record, trial, invited: [], wave: [] }
 }
 
@@ -94,7 +110,9 @@ function judge(record: RolloutRecord, { members }: Facts): RolloutRecord {
   }
   if (stage.name === 'checking') stage = check(record, trial, stage.failure, members) ?? stage
   const pioneers = trial.pioneers?.filter((name) => names.has(name))
-  return { ...record, wave, trial: { ...trial, stage, pioneers, lost } }
+  // The lost instance may have held a lock, so its successor needs the time to fail too.
+  const lastBake = stage.name === 'spreading' && lost === trial.lost ? trial.lastBake : undefined
+  return { ...record, wave, trial: { ...trial, stage, pioneers, lost, lastBake } }
 }
 
 function admittedBy({ trial, wave }: RolloutRecord): Set<string> {
@@ -107,8 +125,12 @@ function withPioneers(record: RolloutRecord, members: readonly Member[]): Rollou
   if (trial === undefined) return record
   const live = new Set(liveOf(members).map(({ name }) => name))
   const admitted = isRunning(trial) ? [...admittedBy(record)].filter((name) => live.has(name)) : []
-  const pioneers = admitted.length > 0 ? admitted.slice(0, maxPioneers) : undefined
-  return { ...record, trial: { ...trial, pioneers } }
+  let length = 0
+  const pioneers = admitted.filter((name) => {
+    length += JSON.stringify(name).length + 1
+    return length <= recordLimits.pioneersLength
+  })
+  return { ...record, trial: { ...trial, pioneers: pioneers.length > 0 ? pioneers : undefined } }
 }
 
 /** The change is at fault only if the instance that failed lasts with the stable values, or rejects it outright. */
@@ -132,7 +154,7 @@ function check(
   return stableFailsToo === false ? { name: 'halted', cause: 'failed', failure } : undefined
 }
 
-/** Makes the stored values the subject of the record: its stable version, or that of its trial. */
+/** Makes the stored values the stable version or that of the trial, unless they must wait for a trial. */
 function follow(
   record: RolloutRecord,
   stored: StoredValues,
@@ -152,30 +174,76 @@ function follow(
     return { ...undone, stable: { ...stable, state } }
   }
   const version = { id: nextId, state }
-  // Leased keys can change faster than a trial ends, so they neither restart one nor lift a halt.
-  if (trial && alike.includes(trial.version.id)) {
+  if (trial === undefined || isUnreadable(trial, members)) return begin(record, version, nextId)
+  // Leased keys come and go automatically, so a change to them is neither a fix nor an undo.
+  if (alike.includes(trial.version.id)) {
     const { name } = trial.stage
-    if (name === 'paused' || (name === 'halted' && !alike.includes(stable.id))) {
-      return { ...record, trial: { ...trial, version } }
-    }
-    const isCompacted = liveOf(members).some(({ refuses }) => refuses === trial.version.id)
-    if (name !== 'halted' && !isCompacted) return record
+    if (name === 'halted' && alike.includes(stable.id)) return begin(record, version, nextId)
+    const hasStopped = name === 'halted' || name === 'paused'
+    return hasStopped ? { ...record, trial: { ...trial, version } } : record
   }
-  return begin(record, version, nextId)
+  if (!isUnderWay(record, members)) return begin(record, version, nextId)
+  // Keys that keep coming and going look like undos, and must not replace every trial.
+  const isUndo = stored.undoesPart && !trial.followsUndo
+  return isUndo ? begin(record, version, nextId, { followsUndo: true }) : record
 }
 
-/** Ends a trial that has succeeded, or repeats one that is paused. */
-function conclude(record: RolloutRecord, { members, nextId, isQuiet }: Facts): RolloutRecord {
-  const { trial } = record
+/** Whether a compaction keeps the trial from finishing. An instance that joined later can skip it. */
+function isUnreadable(trial: Trial, members: readonly Member[]): boolean {
   const live = liveOf(members)
-  if (trial === undefined || !live.every(isServing)) return record
+  const refusing = live.filter(({ refuses }) => refuses === trial.version.id)
+  if (!isRunning(trial)) return false
+  return refusing.some((each) => isVeteran(each, trial) || refusing.length === live.length)
+}
+
+/** Whether the trial has reached an instance, and none is down with its values. */
+function isUnderWay(record: RolloutRecord, members: readonly Member[]): boolean {
+  const { trial, invited, wave } = record
+  const ahead = liveOf(members).filter((each) => isAhead(each, record))
+  if (!isRunning(trial) || ahead.some(({ health }) => health === 'down')) return false
+  return trial?.stage.name === 'spreading' || ahead.length + invited.length + wave.length > 0
+}
+
+/** Repeats a trial that is paused, begins the last bake, or ends a trial that has succeeded. */
+function conclude(record: RolloutRecord, facts: Facts, wasBaking: boolean): RolloutRecord {
+  const { members, nextId, isQuiet } = facts
+  const { trial } = record
+  if (trial === undefined) return record
+  const live = liveOf(members)
   // An instance that exits at each start is absent in between, so the others' health is not enough.
-  if (trial.stage.name === 'paused' && (hasRecovered(trial, members) || isQuiet)) {
-    return begin(record, trial.version, nextId, trial.repeats + 1)
+  const isRepaired = live.every(isServing) && (hasRecovered(trial, members) || isQuiet)
+  if (trial.stage.name === 'paused' && isRepaired) {
+    return begin(record, trial.version, nextId, { repeats: trial.repeats + 1 })
   }
-  if (!isRunning(trial) || !live.every((each) => runs(each, trial.version))) return record
-  // A change that no program would notice has nothing to prove.
-  const affectsNobody = live.length > 0 && !live.some((each) => isAhead(each, record))
-  const hasSucceeded = trial.stage.name === 'spreading' || affectsNobody
-  return hasSucceeded ? { ...promoted(record, trial.version), wave: [] } : record
+  if (!isRunning(trial)) return record
+  if (hasSucceeded(record, trial, members, wasBaking)) return promoted(record, trial.version)
+  const hasSpread =
+    trial.stage.name === 'spreading' &&
+    live.every((each) => !isVeteran(each, trial) || (isServing(each) && runs(each, trial.version)))
+  return hasSpread ? { ...record, trial: { ...trial, lastBake: trial.lastBake ?? nextId } } : record
+}
+
+/** @param wasBaking says that the trial has not spread before this step */
+function hasSucceeded(
+  record: RolloutRecord,
+  { version, stage, lost, lastBake }: Trial,
+  members: readonly Member[],
+  wasBaking: boolean,
+): boolean {
+  const live = liveOf(members)
+  // A program that does not notice the change has nothing to prove.
+  const isDone = (each: Member): boolean =>
+    isHealthy(each) && runs(each, version) && (each.health === 'proven' || !isAhead(each, record))
+  if (stage.name === 'baking') return live.length > 0 && live.every(isDone)
+  if (wasBaking) return live.every(isDone)
+  if (lost === 0 && members.length > 0 && members.every(isDone)) return true
+  // Instances have come or gone, so the reports alone do not show that the bake time has passed.
+  if (lastBake === undefined || !members.some(({ outlasted }) => outlasted === lastBake)) {
+    return false
+  }
+  const isAwaited = (each: Member): boolean =>
+    each.joinedAt < lastBake && each.refuses !== version.id
+  const isFailing = (each: Member): boolean =>
+    isAhead(each, record) && (each.health === 'down' || each.isFaltering === true)
+  return live.every((each) => (isAwaited(each) ? isDone(each) : !isFailing(each)))
 }

@@ -9,8 +9,8 @@ import { isState, normalizedState, type SettingsState } from './instance-report.
 import { type Fields, isCount, isListOf, isObject, isText } from './json-fields.js'
 import { maxReasonBytes } from './member-status.js'
 
-/** `length` counts UTF-16 code units. `wave` includes the invitations. `name` is that of a report, as JSON. */
-export const recordLimits = { length: 131_072, wave: 250, name: 250 }
+/** Lengths count UTF-16 code units. `wave` includes the invitations. `name` is that of a report, as JSON. */
+export const recordLimits = { length: 131_072, wave: 250, name: 250, pioneersLength: 32_768 }
 
 /** How often an inconclusive trial begins again. */
 export const maxRepeats = 3
@@ -41,9 +41,9 @@ const haltCauses = ['failed', 'lost', 'inconclusive'] as const
 export type HaltCause = (typeof haltCauses)[number]
 
 export type Stage =
-  /** One instance runs the change alone. */
+  /** One instance runs the change. Only those that fail without it follow. */
   | { readonly name: 'baking' }
-  /** The change is proven, and the others follow in waves. */
+  /** The first instance is proven. The others follow in waves, and then all bake together. */
   | { readonly name: 'spreading' }
   /** An instance has failed, and is returning to the stable values. */
   | { readonly name: 'checking'; readonly failure: Failure }
@@ -56,12 +56,16 @@ export interface Trial {
   readonly id: number
   readonly version: Version
   readonly stage: Stage
-  /** The first instances that were admitted, by the names of their reports. They count as lost even after their wave. */
+  /** The admitted instances in order, as far as their names fit. They count as lost even after their wave. */
   readonly pioneers?: readonly string[] | undefined
   /** How many admitted instances have vanished. */
   readonly lost: number
   /** How many inconclusive trials of this version came directly before. */
   readonly repeats: number
+  /** The revision since which the whole fleet bakes. Instances that join later are not awaited. */
+  readonly lastBake?: number | undefined
+  /** It has replaced a healthy trial that was partly undone, so no such undo replaces it in turn. */
+  readonly followsUndo?: boolean | undefined
 }
 
 /** Asks an instance whether it is alive, because the report of one that was killed stays for a while. */
@@ -159,6 +163,8 @@ function normalized({ prefixes, stable, trial, invited, wave }: RolloutRecord): 
       lost: trial.lost,
       repeats: trial.repeats,
       pioneers: trial.pioneers?.length ? trial.pioneers : undefined,
+      lastBake: trial.lastBake,
+      followsUndo: trial.followsUndo,
     },
     invited: invited.map(({ id, instance }) => ({ id, instance })),
     wave,
@@ -186,6 +192,8 @@ function isRecord(json: Fields, prefixCount: number): json is Fields & RolloutRe
       (isObject(trial) &&
         [trial.id, trial.lost, trial.repeats].every(isCount) &&
         (trial.pioneers === undefined || isListOf(trial.pioneers, isText)) &&
+        (trial.lastBake === undefined || isCount(trial.lastBake)) &&
+        typeof (trial.followsUndo ?? false) === 'boolean' &&
         isVersion(trial.version) &&
         isStage(trial.stage)))
   )

@@ -19,7 +19,7 @@ export interface RolloutSummary {
 export interface TrialSummary {
   readonly revision: number
   readonly stage: Stage['name']
-  /** What remains of the bake time, once the first instance is ready. */
+  /** What remains of the bake time, once the first instance is ready, and again once all are. */
   readonly leftMs?: number | undefined
   /** How many inconclusive trials of these values came before. */
   readonly repeats: number
@@ -48,11 +48,16 @@ export function summarizeRollout({ key, record, standing, members }: Fleet): Rol
   return { folder: reportFolderOf(key), prefixes: record.prefixes, standing, stable, trial, text }
 }
 
-function summarizeTrial({ version, stage, repeats }: Trial, left: readonly number[]): TrialSummary {
+function summarizeTrial(
+  { version, stage, repeats, lastBake }: Trial,
+  left: readonly number[],
+): TrialSummary {
+  // The first bake ends with any instance, and the last one needs all.
+  const pick = stage.name === 'baking' ? Math.min : lastBake === undefined ? undefined : Math.max
   return {
     revision: version.state.revision,
     stage: stage.name,
-    leftMs: stage.name === 'baking' && left.length > 0 ? Math.min(...left) : undefined,
+    leftMs: left.length > 0 ? pick?.(...left) : undefined,
     repeats,
     reason: 'failure' in stage ? stage.failure.reason : undefined,
     cause: 'cause' in stage ? stage.cause : undefined,

@@ -44,6 +44,7 @@ export class Checkup {
   #startMs: number | undefined
   #isSlow = false
   #hasPassed = false
+  #hasFinished = false
   /** When the probes of a program that has been ready began to fail. */
   #failingSinceMs: number | undefined
   #slowTimer: Timer | undefined
@@ -60,6 +61,11 @@ export class Checkup {
   get isHealthy(): boolean {
     if (this.health === 'starting') return this.#hasPassed
     return isServing(this) && this.#failingSinceMs === undefined
+  }
+
+  /** Whether the program has finished its job. */
+  get hasFinished(): boolean {
+    return this.#hasFinished
   }
 
   /** Why the program is down. It quotes no value. */
@@ -110,6 +116,7 @@ export class Checkup {
 
   /** The program has finished its job. It does not call `onChange`. */
   finish(): void {
+    this.#hasFinished = true
     this.#status = { health: 'proven' }
     this.#failingSinceMs = undefined
   }

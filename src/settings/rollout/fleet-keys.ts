@@ -244,7 +244,7 @@ export class FleetKeys {
     return { revision, writtenAt, record: record && this.#isOwn(record) ? record : undefined }
   }
 
-  #memberOf({ key, value, lease }: KeyValue): ReportedMember | undefined {
+  #memberOf({ key, value, lease, createRevision }: KeyValue): ReportedMember | undefined {
     const name = key.toString().slice(this.#folder.length)
     // A copy without a lease would never be updated, and a nested folder belongs to another fleet.
     if (lease === 0n || name.includes('/')) return undefined
@@ -252,7 +252,7 @@ export class FleetKeys {
     const parsed = parseReport(value.toString())
     if (!('report' in parsed) || !this.#isOwn(parsed.report)) return undefined
     const { member, exited = false, running } = parsed.report
-    return member && { ...member, name, hasLeft: exited, running }
+    return member && { ...member, name, joinedAt: createRevision, hasLeft: exited, running }
   }
 
   #isOwn({ prefixes }: Pick<RolloutRecord, 'prefixes'>): boolean {

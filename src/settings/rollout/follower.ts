@@ -6,6 +6,7 @@ import { changeRevisionOf, unusableValuesWarning } from '../source/change-revisi
 import type { LivePrefixes } from '../source/live-prefixes.js'
 import { hasSameContents, type PrefixSnapshot } from '../source/prefix-snapshot.js'
 import type { Departure, Reporter } from '../source/reporter.js'
+import { BakeProgress } from './bake-progress.js'
 import { Checkup, type HealthRules } from './checkup.js'
 import { ControlRun } from './control-run.js'
 import { decideStart, type Knowledge } from './first-values.js'
@@ -17,8 +18,6 @@ import { type Choice, choiceOf, type RecordView } from './versions.js'
 
 /** How long a start waits for the record, and for an admission if a change is pending. */
 const patienceMs = 5000
-/** Each step of the remaining bake time costs a write. */
-const bakeStepMs = 5000
 
 export interface FollowerOptions<Values> extends FleetOptions, HealthRules {
   readonly reporter: Reporter
@@ -59,6 +58,7 @@ export class Follower<Values> {
   readonly #options: FollowerOptions<Values>
   readonly #link: FleetLink<Values>
   readonly #control = new ControlRun()
+  readonly #bakes: BakeProgress
   readonly #checkFleets: () => void
   /** Aborts once the first values are chosen. */
   readonly #chosen = new CancelSource()
@@ -78,6 +78,7 @@ export class Follower<Values> {
   constructor(options: FollowerOptions<Values>) {
     const { calls, under, prefixes, reporter, onWarning } = options
     this.#options = options
+    this.#bakes = new BakeProgress(options, reporter.name)
     this.#checkFleets = loneFleetCheck(calls, under, prefixes, onWarning)
     this.#link = new FleetLink({
       ...options,
@@ -396,7 +397,7 @@ export class Follower<Values> {
     ].filter((id) => typeof id === 'number')
     const isOnTrial = run !== undefined && this.#isOnTrial(run)
     const health = run?.checkup.health ?? 'waiting'
-    const leftMs = isOnTrial && trial?.stage.name === 'baking' ? run.checkup.bakeLeftMs : undefined
+    const hasTrial = trial && run && runs.includes(trial.version.id)
     const lost = isRunning(trial) && view?.trial?.kind === 'lost' ? trial?.version : undefined
     return {
       health: health === 'proven' && !isOnTrial ? 'ready' : health,
@@ -405,7 +406,8 @@ export class Follower<Values> {
       refuses: (lost ?? (view?.stable.kind === 'usable' ? undefined : stable))?.id,
       failure: this.#control.failure,
       recoveredIn: this.#recoveredIn,
-      bakeLeftMs: leftMs && Math.ceil(leftMs / bakeStepMs) * bakeStepMs,
+      isFaltering: (isOnTrial && isServing(run.checkup) && !run.checkup.isHealthy) || undefined,
+      ...(hasTrial && this.#bakes.statusOf(trial, run.checkup)),
     }
   }
 

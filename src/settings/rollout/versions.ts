@@ -120,5 +120,29 @@ export function compareStored(stored: PrefixSnapshot, view: RecordView<unknown>)
   const alike = versions.flatMap(({ version, snapshot }) =>
     version && snapshot && hasSameContents(unleased(stored), unleased(snapshot)) ? version.id : [],
   )
-  return { state, sameAs, alike }
+  const { stable, trial } = view
+  const undoesPart =
+    stable.snapshot !== undefined &&
+    trial?.snapshot !== undefined &&
+    revertsAKey(unleased(stable.snapshot), unleased(trial.snapshot), unleased(stored))
+  return { state, sameAs, alike, undoesPart }
+}
+
+function revertsAKey(
+  stable: PrefixSnapshot,
+  tried: PrefixSnapshot,
+  stored: PrefixSnapshot,
+): boolean {
+  const changed = changedKeys(stable, tried)
+  return !changed.isSubsetOf(changedKeys(stable, stored))
+}
+
+function changedKeys(from: PrefixSnapshot, to: PrefixSnapshot): Set<string> {
+  const valuesOf = ({ layers }: PrefixSnapshot) =>
+    new Map(layers.flat().map(({ key, value }) => [toByteString(key), value]))
+  const before = valuesOf(from)
+  const after = valuesOf(to)
+  const changed = new Set(before.keys()).difference(after)
+  for (const [key, value] of after) if (!before.get(key)?.equals(value)) changed.add(key)
+  return changed
 }

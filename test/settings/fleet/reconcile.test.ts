@@ -33,15 +33,17 @@ const member = (name: string, status: Partial<Member> = {}): Member => ({
   name,
   health: 'ready',
   runs: [1],
+  joinedAt: 1,
   hasLeft: false,
   ...status,
 })
 const ahead = (name: string, status = {}) => member(name, { runs: [2], ...status })
+const proven = (name: string, status = {}) => ahead(name, { health: 'proven', ...status })
 const failed = (status = {}, stableFailsToo?: boolean) =>
   member('a', { failure: { trial: 3, reason: 'it exited', stableFailsToo }, ...status })
 const fleetOf = (size: number) => Array.from({ length: size }, (_, at) => member(`m${at}`))
 const storedAt = (revision: number, ...sameAs: number[]) => ({
-  stored: { state: stateAt(revision), sameAs, alike: sameAs },
+  stored: { state: stateAt(revision), sameAs, alike: sameAs, undoesPart: false },
 })
 
 function next(record: RolloutRecord, members: Member[], facts: Partial<Facts> = {}) {
@@ -94,7 +96,7 @@ test.for<[string, Stage, number[], Member, number, number]>([
   ['joins a halted trial', halted, [2], member('a'), 3, 9],
   ['replaces a halted trial of leased keys', halted, [1, 2], member('a'), 9, 9],
 ])('a change to leased keys %s', ([, stage, alike, instance, id, version]) => {
-  const stored = { state: stateAt(5), sameAs: [], alike }
+  const stored = { state: stateAt(5), sameAs: [], alike, undoesPart: false }
   const { trial } = next(trying(stage), [instance], { stored })
   expect(trial).toMatchObject({ id, version: { id: version } })
 })
@@ -116,13 +118,116 @@ test('a halt lasts until a retry', () => {
   expect(retried(trying(spreading), 9)).toEqual(trying(spreading))
 })
 
-test('a change becomes stable once it is proven and all are ready with it', () => {
-  const stableOf = (stage: Stage, other: Member) =>
-    next(trying(stage), [ahead('a'), other]).stable.id
-  expect(stableOf(spreading, ahead('b'))).toBe(2)
-  expect(stableOf(baking, ahead('b'))).toBe(1)
-  expect(stableOf(spreading, member('b'))).toBe(1)
-  expect(stableOf(spreading, ahead('b', { health: 'starting' }))).toBe(1)
+const late = (status = {}) => ahead('late', { joinedAt: 7, ...status })
+const witness = proven('a', { outlasted: 6 })
+const lastBake = (counts = {}) => trying(spreading, [], { lastBake: 6, ...counts })
+
+test.for<[string, RolloutRecord, Member[], boolean]>([
+  ['a single instance is proven', trying(baking, ['a']), [proven('a')], true],
+  ['it affects nobody', trying(baking), [member('a', { runs: [1, 2] })], true],
+  ['all are ready', trying(baking), [ahead('a'), ahead('b')], false],
+  ['one is behind', trying(spreading), [proven('a'), member('b')], false],
+  ['the last wave is ready', lastBake(), [witness, ahead('b')], false],
+  ['the last wave is proven', lastBake(), [proven('a'), proven('b')], true],
+  ['a probe has just failed', lastBake(), [witness, proven('b', { isFaltering: true })], false],
+  ['the last wave was replaced', lastBake(), [proven('a'), late()], false],
+  ['the whole fleet has stopped', lastBake(), [ahead('a', { hasLeft: true })], false],
+  ['an arrival is still baking', lastBake(), [witness, late()], true],
+  ['an arrival is waiting', lastBake(), [witness, late({ health: 'waiting', runs: [] })], true],
+  ['an arrival is down with it', lastBake(), [witness, late({ health: 'down' })], false],
+  [
+    'a job has finished beside a new one',
+    lastBake(),
+    [{ ...witness, hasLeft: true }, late()],
+    true,
+  ],
+  [
+    'an arrival cannot read it',
+    lastBake(),
+    [witness, member('b', { joinedAt: 4, refuses: 2 })],
+    true,
+  ],
+  ['an instance has just been lost', lastBake({ pioneers: ['b'] }), [witness], false],
+  ['the fleet has baked again since a loss', lastBake({ lost: 1 }), [witness], true],
+])('whether a change becomes stable when %s', ([, record, members, isStable]) => {
+  expect(next(record, members).stable.id).toBe(isStable ? 2 : 1)
+})
+
+test('the last bake begins once the original fleet is ready, and again after a loss', () => {
+  const begun = (record: RolloutRecord, other: Member) =>
+    next(record, [proven('a'), other]).trial.lastBake
+  expect(begun(trying(spreading), ahead('b', { health: 'starting' }))).toBeUndefined()
+  expect(begun(trying(spreading), ahead('b'))).toBe(9)
+  expect(begun(trying(spreading), late({ health: 'waiting', runs: [] }))).toBe(9)
+  expect(begun(lastBake(), late())).toBe(6)
+  expect(begun(lastBake({ pioneers: ['b'] }), late())).toBe(9)
+})
+
+test('the last instances of a large fleet count as lost too', () => {
+  const fleet = fleetOf(200).map(({ name }) => ahead(name))
+  const names = fleet.map(({ name }) => name)
+  const starting = names.map((name) => ahead(name, { health: 'starting' }))
+  const record = next(next(trying(spreading, names), starting), fleet)
+  expect(record.wave).toEqual([])
+  expect(next(record, fleet.slice(0, -2)).trial.stage).toMatchObject({ cause: 'lost' })
+})
+
+test.for<[string, RolloutRecord, Member[], boolean]>([
+  ['is baking', trying(baking, ['a']), [ahead('a')], false],
+  ['is spreading', trying(spreading), [proven('a'), member('b')], false],
+  [
+    'is compacted for an arrival',
+    trying(baking),
+    [ahead('a'), late({ runs: [], refuses: 2 })],
+    false,
+  ],
+  ['is compacted for all', trying(spreading), [late({ runs: [], refuses: 2 })], true],
+  ['has reached nobody', trying(baking), [member('a')], true],
+  ['has an instance that is down', lastBake(), [proven('a'), ahead('b', { health: 'down' })], true],
+  ['is being checked', trying(checking), [failed()], true],
+  ['is paused', trying(paused), [member('a')], true],
+  ['has halted', trying(halted), [member('a')], true],
+])('whether a change replaces a trial that %s', ([, record, members, replaces]) => {
+  expect(next(record, members, storedAt(5)).trial.id).toBe(replaces ? 9 : 3)
+})
+
+test('the newest values follow a trial that has finished', () => {
+  const finished = next(trying(baking, ['a']), [proven('a')], storedAt(5))
+  expect(finished.stable.id).toBe(2)
+  expect(next(finished, [ahead('a')], storedAt(6)).trial.version.state).toEqual(stateAt(6))
+})
+
+test('a partial undo replaces a healthy trial, but not twice in a row', () => {
+  const undo = (revision: number) => ({ ...storedAt(revision).stored, undoesPart: true })
+  const record = next(trying(baking, ['a']), [ahead('a')], { stored: undo(5) })
+  expect(record.trial.id).toBe(9)
+  expect(next(record, [ahead('a')], { stored: undo(6), nextId: 10 }).trial.id).toBe(9)
+})
+
+test.for<[string, Partial<Member>, string[]]>([
+  ['healthy', {}, ['c', 'b']],
+  ['starting', { health: 'starting' }, []],
+  ['failing its probes too', { isFaltering: true }, []],
+])('whether failing instances follow a first one that is %s', ([, status, expected]) => {
+  const down = ['b', 'c'].map((name) => member(name, { health: 'down', accepts: 9 }))
+  const members = [ahead('a', status), ...down, member('d'), late({ health: 'waiting', runs: [] })]
+  const invited = next(trying(baking, ['a']), members)
+  expect(invitedBy(invited)).toEqual(expected)
+  expect(next(invited, members).wave).toEqual(['a', ...expected])
+})
+
+test('one new instance follows early for each that has exited with the stable values', () => {
+  const waiting = ['c', 'd'].map((name) =>
+    member(name, { health: 'waiting', runs: [], accepts: 9 }),
+  )
+  const members = [ahead('a'), member('b', { health: 'down', hasLeft: true }), ...waiting]
+  const admitted = next(next(trying(baking, ['a']), members), members)
+  expect(next(admitted, members)).toMatchObject({ wave: ['a', 'd'], invited: [] })
+})
+
+test('nobody gets a change while an instance is down with it', () => {
+  const members = [...fleetOf(8), ahead('a', { health: 'down' })]
+  expect(invitedBy(next(trying(spreading), members))).toEqual(['a'])
 })
 
 test('an undo needs no trial, and a rewrite keeps the one under way', () => {
@@ -133,9 +238,9 @@ test('an undo needs no trial, and a rewrite keeps the one under way', () => {
   expect(trial).toMatchObject({ id: 3, stage: halted, version: { id: 2, state: stateAt(5) } })
 })
 
-test('a newer change waits for a start, and an older one is ignored', () => {
+test('a fix waits for a start, and an older change is ignored', () => {
   const idAfter = (health: Member['health'], revision: number) =>
-    next(trying(baking, ['a']), [ahead('a', { health })], storedAt(revision)).trial?.id
+    next(trying(checking, ['a']), [failed({ health })], storedAt(revision)).trial?.id
   expect([idAfter('starting', 5), idAfter('ready', 5), idAfter('ready', 1)]).toEqual([3, 9, 3])
 })
 
@@ -155,7 +260,7 @@ test('an instance that is down goes first, and one that is starting holds up the
   expect(invitedBy(next(trying(spreading), [starting, ...fleetOf(3)]))).toEqual([])
 })
 
-test('any facts give a record that parses, admits only those who accept, and keeps to a quarter', () => {
+test('any facts give a record that parses, admits only those who accept, and keeps healthy ones to a quarter', () => {
   const { below } = seededRandom(1)
   const pick = <T>(...items: T[]): T => items[below(items.length)]
   let admissions = 0
@@ -179,8 +284,11 @@ test('any facts give a record that parses, admits only those who accept, and kee
     if (added.length === 0) continue
     admissions++
     expect(added.filter(({ accepts, hasLeft }) => accepts !== 4 || hasLeft)).toEqual([])
+    if (added.every(({ health }) => health === 'down' || health === 'waiting')) continue
     const quarter = after.trial?.stage.name === 'baking' ? 1 : Math.max(1, members.length / 4)
-    expect(after.wave.length).toBeLessThanOrEqual(quarter)
+    const serving = added.filter(({ health }) => health !== 'down' && health !== 'waiting')
+    const kept = after.wave.length - added.length
+    expect(kept + serving.length).toBeLessThanOrEqual(quarter)
   }
   expect(admissions).toBeGreaterThan(100)
 })
