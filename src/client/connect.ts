@@ -4,6 +4,7 @@ import { ProcessRef, withProcessRef } from '../base/time/process-ref.js'
 import { type Client, textClient } from './client.js'
 import { Closing } from './closing.js'
 import { type ConnectOptions, remoteStoreOptions, type StoreOptions } from './connect-store.js'
+import type { ClientConnection } from './context.js'
 import { RemoteStore } from './transport/remote-store.js'
 import { rpcWithProcessRef } from './transport/rpc.js'
 
@@ -27,7 +28,10 @@ export function connectClient(
   endpoints: string | readonly string[] | undefined,
   options: StoreOptions,
 ): Client {
-  const storeOptions = remoteStoreOptions(endpoints, options)
+  return textClient(connectionOf(remoteStoreOptions(endpoints, options)))
+}
+
+function connectionOf(storeOptions: ReturnType<typeof remoteStoreOptions>): ClientConnection {
   const closing = new Closing(systemClock)
   const store = new RemoteStore({
     ...storeOptions,
@@ -41,7 +45,7 @@ export function connectClient(
     return closing.close(reason, async () => store.close())
   }
   const close = (): Promise<void> => processRef.during(closing.afterFarewells(disconnect))
-  return textClient({
+  return {
     calls: withProcessRef(processRef, store),
     rpc: rpcWithProcessRef(processRef, store),
     clock: systemClock,
@@ -50,6 +54,7 @@ export function connectClient(
     timeoutMs: storeOptions.timeoutMs,
     closed: closing.signal,
     closing,
+    duplicate: () => connectionOf(storeOptions),
     close,
-  })
+  }
 }

@@ -51,6 +51,8 @@ export interface ClientConnection {
   readonly closed?: CancelSignal | undefined
   /** Keeps a closing client connected while the owners of leases give them up. */
   readonly closing?: Closing | undefined
+  /** Opens another connection with the same options, which outlives this one. Absent for an embedded server. */
+  readonly duplicate?: (() => ClientConnection) | undefined
   /** Idempotent. */
   close(): Promise<void>
 }

@@ -128,6 +128,7 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
     (value) => typeof value === 'boolean' || (typeof value === 'object' && value !== null),
   ],
   minReadyMs: ['a non-negative integer', (value) => isWhole(value, 0)],
+  job: ['a boolean', (value) => typeof value === 'boolean'],
   bakeTimeMs: ['a non-negative integer', (value) => isWhole(value, 0)],
   ready: ['a function', (value) => typeof value === 'function'],
   reason: [

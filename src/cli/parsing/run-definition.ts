@@ -44,6 +44,10 @@ export const runDefinition = {
       '--bake-time <duration>',
       'With rolling, time that the first instance must stay healthy with a change before the others get it (default: 1m)',
     ),
+    flag(
+      '--job',
+      'With rolling, the program ends when its work is done, so exit code 0 proves a change instead of failing it',
+    ),
     flag('--schema <file>', 'JSON Schema that the merged keys must match'),
     flag(
       '--kill-timeout <duration>',

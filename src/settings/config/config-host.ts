@@ -1,6 +1,7 @@
 import { warn } from '../../client/listeners.js'
 import { type Identity, newIdentity } from '../source/reporter.js'
 import { type CacheStorage, cacheFileAt } from '../source/snapshot-cache.js'
+import { StopSignals, type StopWatch } from './stop-signals.js'
 
 /** The process around a configuration, so that a simulation can replace it. */
 export interface ConfigHost {
@@ -11,7 +12,11 @@ export interface ConfigHost {
   exitCode(): number
   /** Calls `listener` whenever the process has run out of work, until the result is called. */
   onIdle(listener: (code: number) => void): () => void
+  /** Calls `listener` on SIGTERM or SIGINT. A process without a handler then exits once it has resolved. */
+  onStop(listener: () => Promise<void>): StopWatch
 }
+
+const stopSignals = new StopSignals()
 
 export const processHost: ConfigHost = {
   cacheAt: cacheFileAt,
@@ -19,6 +24,7 @@ export const processHost: ConfigHost = {
   warn,
   exitCode: () => Number(process.exitCode ?? 0),
   onIdle: idleSubscriber(),
+  onStop: (listener) => stopSignals.watch(listener),
 }
 
 /** All configurations share one listener, because Node warns of more than ten. */

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { quote } from '../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import type { ClientContext } from '../../client/context.js'
+import type { ClientConnection, ClientContext } from '../../client/context.js'
 import { KeyError } from '../../client/key-error.js'
 import type { LiveOptions } from '../../client/live/live.js'
 import { LiveEmitter, notify, report } from '../../client/live/live-emitter.js'
@@ -141,7 +141,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
         ? error
         : new KeyError(prefixes.join(', '), error, 'prefix')
     const stored = prefixes.map((each) => context.keys.encode(each))
-    const place = placeOf(context, options.report, stored, host)
+    const place = placeOf(context, options.report, stored, host, turns?.job)
     const reporter = place?.reporter
     const rolling = turns && place && config.#rollingOf(turns, place, host)
     config.#reporter = reporter
@@ -225,7 +225,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
 
   /**
    * Stops following the cluster, waits for the cache file, and deletes the report. `value` stays
-   * readable. Idempotent.
+   * readable. A job in a trial keeps its report until the process exits. Idempotent.
    */
   async close(): Promise<void> {
     const { processRef } = this.#context.connection
@@ -243,7 +243,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
     place: Place,
     host: ConfigHost,
   ): RollingConfig<Validated<Value>, Value> {
-    const { calls, clock } = this.#context.connection
+    const { calls, clock } = place.connection
     const name = this.#prefixes.join(', ')
     return new RollingConfig<Validated<Value>, Value>({
       ...place,
@@ -343,6 +343,9 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
 
 /** Where an instance reports. The prefixes are the stored ones. */
 interface Place {
+  readonly connection: ClientConnection
+  /** Closes the connection, unless it is the client's. */
+  disconnect(): Promise<void> | undefined
   readonly identity: Identity
   readonly under: string
   readonly prefixes: readonly string[]
@@ -350,17 +353,21 @@ interface Place {
 }
 
 function placeOf(
-  { connection, keys }: ClientContext<unknown>,
+  { connection: shared, keys }: ClientContext<unknown>,
   prefix: string | undefined,
   watched: readonly Buffer[],
   host: ConfigHost,
+  isJob = false,
 ): Place | undefined {
   if (prefix === undefined) return undefined
   textBytes(prefix, 'report')
   const under = keys.encode(prefix).toString()
-  const place = { identity: host.newIdentity(), under, prefixes: watched.map(String) }
-  const options = { ...place, connection, optionName: 'report', onWarning: host.warn }
-  return { ...place, reporter: new Reporter(options) }
+  // A job learns its outcome only after it has closed its client.
+  const own = isJob ? shared.duplicate?.() : undefined
+  const connection = own ?? shared
+  const place = { connection, identity: host.newIdentity(), under, prefixes: watched.map(String) }
+  const reporter = new Reporter({ ...place, optionName: 'report', onWarning: host.warn })
+  return { ...place, reporter, disconnect: () => own?.close() }
 }
 
 function requiredOf(required: boolean | readonly string[], prefixes: string[]): string[] {

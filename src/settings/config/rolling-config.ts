@@ -9,11 +9,14 @@ import type { LivePrefixes } from '../source/live-prefixes.js'
 import { hasSameContents, type PrefixSnapshot } from '../source/prefix-snapshot.js'
 import type { ConfigHost } from './config-host.js'
 import type { RollingConfigOptions } from './rolling-options.js'
+import type { StopWatch } from './stop-signals.js'
 
 /** No timer keeps the process alive, so an idle one exits during this pause. */
 const idleMs = 1000
-/** A service that handles these signals conventionally exits with these codes: SIGHUP, SIGINT, SIGTERM. */
-const stopCodes: readonly number[] = [129, 130, 143]
+/** A process that is still running this long after a stop signal has ignored it, and rejoins its fleet. */
+const survivalMs = 300_000
+const unaskedWarning =
+  'this process is ending during the trial of a change without SIGTERM or SIGINT, which counts as a failure; if it is a job, pass rolling: { job: true }'
 
 type Shared = 'calls' | 'clock' | 'reporter' | 'under' | 'prefixes' | 'isSame' | 'valuesOf'
 
@@ -21,6 +24,8 @@ export interface RollingConfigSettings<Values, Value>
   extends RollingConfigOptions<Value>,
     Pick<FollowerOptions<Values>, Shared> {
   readonly host: ConfigHost
+  /** Called once the instance has left its fleet. */
+  disconnect(): Promise<void> | undefined
   /** The object that the service has now. */
   value(): Value
   /** Gives the service these values, and passes on what its listeners make of them. */
@@ -40,6 +45,12 @@ export class RollingConfig<Values, Value> {
   #changes = 0
   #timer: Timer | undefined
   #isIdle = false
+  /** Set after a stop signal. */
+  #survival: Timer | undefined
+  #stopWatch: StopWatch | undefined
+  #ignoreIdling: (() => void) | undefined
+  /** Set by the first `close`. */
+  #closing: Promise<void> | undefined
   #rejection: { readonly snapshot: PrefixSnapshot; readonly error: Error } | undefined
   /** What `ready` last threw, which is passed on only with a rejection. */
   #thrown: unknown
@@ -49,6 +60,7 @@ export class RollingConfig<Values, Value> {
     this.follower = new Follower<Values>({
       ...settings,
       bakeMs: settings.bakeTimeMs,
+      isJob: settings.job,
       probe: settings.ready && ((_values, signal) => this.#probe(signal)),
       probeName: 'the ready function',
       // The log of `run` tells of each step. A library speaks only of problems.
@@ -56,6 +68,7 @@ export class RollingConfig<Values, Value> {
       onWarning: settings.host.warn,
       replace: ({ values }) => void this.#apply(values),
       onRejection: (rejection) => this.#note(rejection),
+      onExposure: (isExposed) => this.#stopWatch?.setUrgent(isExposed),
     })
   }
 
@@ -73,21 +86,42 @@ export class RollingConfig<Values, Value> {
    * @throws like {@link Follower.start}, also if it is closed
    */
   async start(live: LivePrefixes): Promise<void> {
+    const { host } = this.#settings
     this.#live = live
+    // An instance can be admitted before it has its first values.
+    if (!this.#closed.aborted) this.#stopWatch = host.onStop(() => this.#stop())
     const { values } = await this.follower.start(live, this.#closed)
     if (this.#closed.aborted) return
-    const ignoreIdling = this.#settings.host.onIdle((code) => void this.#idle(code))
-    this.#closed.addEventListener('abort', ignoreIdling)
+    this.#ignoreIdling = host.onIdle((code) => void this.#idle(code))
     await this.#apply(values)
   }
 
-  /** Leaves the fleet. Idempotent. */
+  /** Leaves the fleet, which a job in a trial does only once the process runs out of work. Idempotent. */
   close(): Promise<void> {
-    const code = this.#settings.host.exitCode()
-    if (!this.#closed.aborted && code !== 0) this.#exit(code)
+    if (this.#closed.aborted) return this.#closing ?? Promise.resolve()
+    const { host, job } = this.#settings
+    const code = host.exitCode()
     this.#closed.abort(undefined)
     this.#timer?.cancel()
-    return this.follower.close()
+    const hasStarted = this.#ignoreIdling !== undefined
+    // `await using` closes before an exception sets the exit code, so 0 says nothing yet.
+    if (job && code === 0 && hasStarted && !this.#survival && this.follower.isOnTrial) {
+      this.follower.withdraw()
+      return Promise.resolve()
+    }
+    if (!job || code !== 0) this.#exit(code)
+    this.#closing = this.#leave(this.#survival !== undefined)
+    return this.#closing
+  }
+
+  async #leave(isBlameless: boolean): Promise<void> {
+    this.#ignoreIdling?.()
+    this.#survival?.cancel()
+    this.follower.stop(isBlameless)
+    await this.follower.close()
+    // Until here, a signal must not cut the last report short.
+    this.#stopWatch?.close()
+    await this.#settings.disconnect()
   }
 
   /** Resolves once the values are published. */
@@ -139,24 +173,42 @@ export class RollingConfig<Values, Value> {
     throw new Error('the ready function failed')
   }
 
+  /** The process has got a stop signal. It may never close, so the fleet is told at once. */
+  async #stop(): Promise<void> {
+    if (this.#closed.aborted) return this.#closing ?? this.#leave(true)
+    this.#survival?.cancel()
+    this.#survival = this.#settings.clock.schedule(survivalMs, () => {
+      this.#survival = undefined
+      this.follower.resume()
+    })
+    // A liveness probe may have sent the signal.
+    if (this.follower.isSuspect) this.follower.stop()
+    else await this.follower.idle()
+  }
+
   /** The process has run out of work. Telling the fleet is work, after which this is called again. */
   async #idle(code: number): Promise<void> {
-    if (this.#isIdle) return
+    if (this.#isIdle || this.#survival) return
     this.#isIdle = true
     this.#exit(code)
+    if (this.#closed.aborted) return this.#leave(true)
     await this.follower.idle()
     this.#settings.clock.schedule(idleMs, () => {
       this.#isIdle = false
-      this.follower.resume()
+      if (!this.#survival) this.follower.resume()
     })
   }
 
   #exit(code: number): void {
-    if (stopCodes.includes(code)) return
-    if (code !== 0 || !this.follower.mayFinish)
-      this.follower.crashed(`the process exited with code ${code}`)
+    const { host, job } = this.#settings
+    if (this.#survival) return
+    if (code !== 0) this.follower.crashed(`the process exited with code ${code}`)
+    else if (!job && this.follower.isOnTrial) {
+      host.warn(unaskedWarning)
+      this.follower.crashed('the process ended without a stop signal')
+    }
     // A job may have done its work with the object that it started with.
-    else if (this.#changes === 1) this.follower.finished()
+    else if (job && this.#changes === 1) this.follower.completed()
   }
 
   #note(rejection: { snapshot: PrefixSnapshot; reason: string } | undefined): void {

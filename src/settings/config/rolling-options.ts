@@ -15,6 +15,11 @@ export interface RollingConfigOptions<Value = unknown> {
    * finishing in time, when `signal` aborts. It is first called after `client.config` has resolved.
    */
   readonly ready?: ((value: Value, signal: AbortSignal) => unknown) | undefined
+  /**
+   * Declares a program that ends when its work is done. It proves a change by running out of work with
+   * exit code 0. Any other process that ends in a trial has failed, unless it got SIGTERM or SIGINT.
+   */
+  readonly job?: boolean | undefined
 }
 
 /** Returns undefined if the configuration is not rolling. */
@@ -24,7 +29,7 @@ export function rollingOptionsOf<Value>(
 ): RollingConfigOptions<Value> | undefined {
   if (!rolling) return undefined
   const options = rolling === true ? {} : rolling
-  checkOptions(options, 'minReadyMs', 'bakeTimeMs', 'ready')
+  checkOptions(options, 'minReadyMs', 'bakeTimeMs', 'ready', 'job')
   if (report !== undefined) return options
   throw configurationError(
     'rolling: needs the report option, under whose prefix the instances coordinate',

@@ -102,7 +102,8 @@ function judge(record: RolloutRecord, { members }: Facts): RolloutRecord {
         failure: { reason: failed.failure.reason, instance: failed.name },
       }
     } else if (lost >= maxLost) {
-      const reason = 'two instances were killed, crashed or lost their connection while trying it'
+      const reason =
+        'two instances exited, were killed or lost their connection while trying it; declare a job with --job or job: true'
       stage = { name: 'halted', cause: 'lost', failure: { reason } }
     } else if (members.some((each) => each.health === 'proven' && isAhead(each, record))) {
       stage = { name: 'spreading' }

@@ -28,6 +28,10 @@ export class ControlRun {
     return { trial: state.trial, reason: state.reason }
   }
 
+  get isRunning(): boolean {
+    return this.#state.kind === 'running'
+  }
+
   /** While it runs, how long it should take. A much slower start has been waiting for something else. */
   get expectedMs(): number | undefined {
     return this.#state.kind === 'running' ? this.#usualMs : undefined

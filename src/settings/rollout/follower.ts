@@ -18,10 +18,14 @@ import { type Choice, choiceOf, type RecordView } from './versions.js'
 
 /** How long a start waits for the record, and for an admission if a change is pending. */
 const patienceMs = 5000
+const unaskedExitReason =
+  'the program exited with code 0 without being told to stop; if it is a job, pass --job'
 
 export interface FollowerOptions<Values> extends FleetOptions, HealthRules {
   readonly reporter: Reporter
   readonly probe: Probe<Values> | undefined
+  /** The program ends when its work is done, so an exit with 0 proves its values. */
+  readonly isJob?: boolean | undefined
   /** Throws if the snapshot is unusable. */
   valuesOf(snapshot: PrefixSnapshot): Values | Promise<Values>
   isSame(a: Values, b: Values): boolean
@@ -31,6 +35,8 @@ export interface FollowerOptions<Values> extends FleetOptions, HealthRules {
   blamesProbe?(): boolean
   /** Receives the stored values while they are rejected, here or by the fleet, and otherwise nothing. */
   onRejection?(rejection: { snapshot: PrefixSnapshot; reason: string } | undefined): void
+  /** Receives whether the process would count as lost if it vanished now. */
+  onExposure?(isExposed: boolean): void
   onWarning(message: string): void
 }
 
@@ -46,8 +52,10 @@ interface Run<Values> {
 
 type Presence =
   | { readonly kind: 'present' }
-  /** The process has run out of work, and exits unless it gets more. */
+  /** The process has run out of work or got a stop signal, and will most likely exit. */
   | { readonly kind: 'idle' }
+  /** A job has stopped using its values, and its outcome is not known yet. */
+  | { readonly kind: 'withdrawn' }
   | { readonly kind: 'stopping'; readonly departure: Departure }
 
 /**
@@ -157,16 +165,40 @@ export class Follower<Values> {
     void this.close()
   }
 
-  /** Whether an exit with 0 is a finished job. A value that makes a service exit at once is not. */
-  get mayFinish(): boolean {
-    const run = this.#run
-    return run !== undefined && (!run.isSwitch || isServing(run.checkup) || this.#isStable(run))
+  /** The program has exited with 0 without being told to. Returns the values to start it with, if any. */
+  completed(): Choice<Values> | undefined {
+    const run = this.#active
+    if (run === undefined) return undefined
+    if (this.#options.isJob) {
+      run.checkup.finish()
+      this.#update()
+    } else if (run.isSwitch) {
+      if (this.#control.isRunning || !this.#isStable(run)) return this.failed(unaskedExitReason)
+    } else if (this.#isOnTrial(run)) {
+      // It may be an undeclared job, whose work a start with the stable values would repeat.
+      this.#options.report(`the trial counts this as a failure: ${unaskedExitReason}`)
+      this.crashed(unaskedExitReason)
+    }
+    return undefined
   }
 
-  /** The program has finished its job. */
-  finished(): void {
-    this.#run?.checkup.finish()
-    this.#update()
+  /** Whether the program has the values of a trial. */
+  get isOnTrial(): boolean {
+    const run = this.#active
+    return run !== undefined && this.#isOnTrial(run)
+  }
+
+  /** Whether a stop would count as a loss. A liveness probe may be the cause if the program is unhealthy. */
+  get isSuspect(): boolean {
+    const isUnhealthy = this.isOnTrial && !this.#run?.checkup.isHealthy
+    return isUnhealthy && !this.#control.failureIn(this.#view?.record.trial)
+  }
+
+  /** Stops probing and takes no further values, but keeps the instance's place in the trial. */
+  withdraw(): void {
+    if (this.#presence.kind === 'stopping') return
+    this.#presence = { kind: 'withdrawn' }
+    this.#run?.checkup.end()
   }
 
   /** The process is about to exit. Resolves once the fleet knows, or it has taken too long. */
@@ -214,11 +246,8 @@ export class Follower<Values> {
   }
 
   #departureOf(isBlameless: boolean): Departure {
-    const run = this.#run
     const record = this.#view?.record
-    // A liveness probe may be the cause, so the coordinator must count such an instance as lost.
-    const isSuspect = run && this.#isOnTrial(run) && !run.checkup.isHealthy && !isBlameless
-    if (isSuspect && !this.#control.failureIn(record?.trial)) return 'expire'
+    if (this.isSuspect && !isBlameless) return 'expire'
     return record && (record.trial || this.#isAdmitted(record)) ? 'linger' : 'announce'
   }
 
@@ -360,6 +389,8 @@ export class Follower<Values> {
       ...this.#options,
       probe: probe && ((signal) => probe(choice.values, signal)),
       isWatched: () => {
+        // A program that is shutting down fails its probes.
+        if (this.#presence.kind === 'idle') return false
         const trial = this.#view?.record.trial
         return trial !== undefined && (trial.stage.name !== 'halted' || !this.#isStable(run))
       },
@@ -376,7 +407,7 @@ export class Follower<Values> {
   }
 
   #publish(): void {
-    const { reporter, onRejection } = this.#options
+    const { reporter, onRejection, onExposure } = this.#options
     const run = this.#run
     const view = this.#view
     if (run && isServing(run.checkup)) reporter.run(this.#snapshotOf(run))
@@ -386,6 +417,8 @@ export class Follower<Values> {
     const failure =
       trial?.stage.name === 'halted' ? trial.stage.failure : this.#control.failureIn(trial)
     const snapshot = view?.trial?.snapshot
+    const isTrying = this.#accepts !== undefined || this.isOnTrial
+    onExposure?.(isRunning(trial) && (isTrying || this.#presence.kind === 'stopping'))
     onRejection?.(snapshot && failure && { snapshot, reason: failure.reason })
   }
 

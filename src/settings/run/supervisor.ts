@@ -44,7 +44,7 @@ export interface SupervisorOptions {
   readonly isProbeMissing?: () => boolean
   /** Present exactly if `onChange` is `rolling`. It then probes the program, and chooses its values. */
   readonly follower?:
-    | Pick<Follower<Environment>, 'started' | 'failed' | 'mayFinish' | 'finished' | 'stop'>
+    | Pick<Follower<Environment>, 'started' | 'failed' | 'completed' | 'stop'>
     | undefined
   /** The program is ready with the variables of this offer, or has completed with them. */
   readonly onApplied?: (environment: Environment) => void
@@ -233,8 +233,7 @@ export class Supervisor {
       : 'the program could not be started'
     const isFailure = !hasStarted || code !== 0
     if (follower) {
-      if (isFailure || !follower.mayFinish) this.#next = follower.failed(reason)?.values
-      else follower.finished()
+      this.#next = (isFailure ? follower.failed(reason) : follower.completed())?.values
       if (this.#next === undefined) follower.stop()
     } else if (!wasReady && isFailure) this.#fail(reason)
     else if (!wasReady) this.#pass(this.#applied)

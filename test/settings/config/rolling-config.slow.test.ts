@@ -113,7 +113,7 @@ describe('a good change', () => {
   )
 
   test('is proven only by a job that started with it', async () => {
-    const fleet = await Services.start({ size: 1, rolling: { ready: () => true } })
+    const fleet = await Services.start({ size: 1, rolling: { ready: () => true, job: true } })
     const job = await fleet.change(20)
     const finish = async () => {
       await fleet.clock.advance(2000)
@@ -276,18 +276,34 @@ describe('a crash', () => {
   })
 
   test.for([
-    [3, 1],
-    [-1, 1],
-    [0, 0],
-    [143, 0],
-  ])('with the exit code %i set before close counts as %i lost', async ([code, lost]) => {
-    const fleet = await Services.start()
+    ['close', 0, 1],
+    ['close', 3, 1],
+    ['idle', 0, 1],
+    ['SIGTERM', 0, 0],
+    ['SIGTERM, close', 0, 0],
+    ['SIGTERM, close', 1, 0],
+    ['SIGTERM, idle', 0, 0],
+    ['close, SIGTERM', 0, 1],
+  ] as const)('by "%s" with the exit code %i counts as %i lost', async ([steps, code, lost]) => {
+    const fleet = await Services.start({ rolling: { ready: () => true } })
     const first = await fleet.change(bad)
-    await fleet.clock.advance(10_000)
+    await fleet.clock.advance(5000)
     first.node.code = code
-    await first.close()
-    await fleet.next(bad)
+    const { node, config } = first
+    const actions = {
+      close: () => config.close(),
+      idle: () => node.idle(),
+      SIGTERM: () => node.signal(),
+    }
+    for (const step of steps.split(', ')) {
+      void actions[step]()
+      await fleet.clock.advance(200)
+    }
+    first.exit()
+    await fleet.clock.advance(20_000)
+    expect(fleet.saw(bad)).toHaveLength(2)
     expect(await storedText(fleet)).toContain(`"stage":{"name":"baking"},"lost":${lost}`)
+    expect(first.errors.join().includes('job: true')).toBe(lost === 1 && code === 0)
   })
 })
 

@@ -73,7 +73,9 @@ export class Service {
     return this.start()
   }
 
+  /** As a handler of SIGTERM does. */
   close(): Promise<void> {
+    void this.node.signal()
     return this.fleet.clock.complete(this.config.close())
   }
 }

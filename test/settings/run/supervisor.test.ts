@@ -20,15 +20,15 @@ async function play(onChange, steps: string): Promise<string> {
   const stable = new Map([['A', '1']])
   let running = stable
   const follower = {
-    get mayFinish() {
-      return running.get('A') === '1'
-    },
     started() {},
     failed() {
       note('fails')(running)
       return running.get('A') === '1' ? undefined : { values: stable }
     },
-    finished: () => note('finishes')(running),
+    completed() {
+      if (running.get('A') !== '1') return follower.failed()
+      note('finishes')(running)
+    },
     stop: () => events.push('stop'),
   }
   const supervisor = new Supervisor({

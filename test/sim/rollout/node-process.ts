@@ -24,6 +24,7 @@ export class NodeProcess implements ConfigHost {
   /** `process.exitCode` */
   code = 0
   private readonly idleListeners = new Set<(code: number) => void>()
+  private readonly stopListeners = new Set<() => Promise<void>>()
 
   constructor(private readonly machine: Machine) {}
 
@@ -39,6 +40,15 @@ export class NodeProcess implements ConfigHost {
     for (const listener of [...this.idleListeners]) listener(this.code)
   }
 
+  /** Emits SIGTERM. A process without a handler exits once this resolves. */
+  async signal(): Promise<void> {
+    await Promise.all([...this.stopListeners].map((listener) => listener()))
+  }
+
+  readonly onStop = (listener: () => Promise<void>) => {
+    this.stopListeners.add(listener)
+    return { setUrgent() {}, close: () => void this.stopListeners.delete(listener) }
+  }
   readonly cacheAt = () => this.machine.cache
   readonly newIdentity = () => this.machine.identity
   readonly warn = (message: string) => this.machine.warn(message)

@@ -57,8 +57,10 @@ export class NodeService {
 
   /** It has no handler until its configuration is loaded. */
   receive(): void {
-    if (this.config) void this.close()
-    else {
+    if (this.config) {
+      void this.node.signal()
+      void this.close()
+    } else {
       this.isStopping = true
       this.exit(143)
     }

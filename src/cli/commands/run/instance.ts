@@ -63,6 +63,7 @@ export interface InstanceSettings {
   readonly readyTimeoutMs?: number | undefined
   readonly minReadyMs?: number | undefined
   readonly bakeMs?: number | undefined
+  readonly isJob?: boolean | undefined
   readonly killTimeoutMs?: number | undefined
 }
 
@@ -101,7 +102,7 @@ export class Instance {
   /** Resolves with the exit code. Call it once. Only `--expand` needs more than the {@link StoreCalls}. */
   async run(calls: StoreCalls & Rpc): Promise<number> {
     const { prefixes, required, onChange, under, variables: options } = this.#settings
-    const { readyTimeoutMs, minReadyMs, bakeMs, killTimeoutMs } = this.#settings
+    const { readyTimeoutMs, minReadyMs, bakeMs, isJob, killTimeoutMs } = this.#settings
     const { clock, identity, cache, spawn, probe, stderr } = this.#host
     const report = (message: string) => printProblem(stderr, message)
     const warn = (message: string) => report(`warning: ${message}`)
@@ -128,6 +129,7 @@ export class Instance {
             timeoutMs: readyTimeoutMs,
             minReadyMs,
             bakeMs,
+            isJob,
             valuesOf: environmentOf,
             isSame: (a, b) => changedNames(a, b).length === 0,
             replace: ({ values }) => supervisor.replace(values),
@@ -201,8 +203,7 @@ export class Instance {
       signal.throwIfAborted()
       this.#started = supervisor
       const exited = supervisor.run(first?.values)
-      const followsChanges = onChange !== 'none' || cache !== undefined || reporter !== undefined
-      if (!followsChanges) await live.close()
+      if (onChange === 'none' && cache === undefined && reporter === undefined) await live.close()
       const code = await exited
       if (code !== 0 && !supervisor.wasStopped) departure = 'vanish'
       return code

@@ -98,8 +98,11 @@ function readFlags(flags: Flags) {
   if (bakeMs !== undefined && onChange !== 'rolling') {
     throw configurationError('--bake-time requires --on-change rolling')
   }
+  const isJob = flags.job
+  if (isJob && onChange !== 'rolling')
+    throw configurationError('--job requires --on-change rolling')
   const times = { readyTimeoutMs, minReadyMs, bakeMs, killTimeoutMs }
-  return { prefixes, required, cacheFile, onChange, under: flags.report, probe, ...times }
+  return { prefixes, required, cacheFile, onChange, under: flags.report, probe, isJob, ...times }
 }
 
 function probeOf(command: string | undefined): Probe<Environment> | undefined {
