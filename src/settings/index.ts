@@ -3,7 +3,7 @@
 export { promoteStored, retryTrials } from './deploy/edit-records.js'
 export { type Finding, findUndo } from './deploy/find-undo.js'
 export { type InstancesStore, rangeOfScope } from './deploy/follow-instances.js'
-export type { Fate } from './deploy/own-change.js'
+export type { Fate, Replacement } from './deploy/own-change.js'
 export { quotaStallOf } from './deploy/quota-stall.js'
 export { type NotUndone, undoRejected } from './deploy/undo-on-reject.js'
 export { checkSurvey, isUnstable } from './deploy/wait-verdict.js'

@@ -138,7 +138,7 @@ export const requiredFlag = repeatable(
 /** The companions of `--wait`. */
 export const waitFlags = [
   flag('--expect <count>', 'With --wait, require at least this many instances (default: 1)'),
-  flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 5m)'),
+  flag('--timeout <duration>', 'With --wait, exit with code 1 after this time (default: 15m)'),
   flag(
     '--undo-on-reject',
     'With --wait, undo a rejected change if it is certainly the bad one, and still exit with code 1',

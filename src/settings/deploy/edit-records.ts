@@ -66,7 +66,7 @@ export async function promoteStored(
           return withStable(record, state, revision + 1)
         isUnreported = true
         const hidden = record.prefixes.filter((_, at) => marks[at] === undefined)
-        return `no instance has reported the stored values yet; try again, or as a user with read access to ${hidden.map(quote).join(', ')}`
+        return `no instance has reported the stored values yet; try again once no trial is running, or as a user with read access to ${hidden.map(quote).join(', ')}`
       })
     } catch (error) {
       if (!isUnreported || poll === maxPolls) throw error

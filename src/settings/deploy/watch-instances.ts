@@ -4,10 +4,11 @@ import { CancelSource } from '../../base/async/cancel-signal.js'
 import { messageOf } from '../../base/errors/errors.js'
 import type { Clock } from '../../base/time/clock.js'
 import type { Instance, InstanceSurvey } from '../fleet/survey.js'
+import { Arrival } from './arrival.js'
 import { Attendance } from './attendance.js'
 import { pastOf } from './find-undo.js'
 import { followInstances, type InstancesStore } from './follow-instances.js'
-import { type Change, type Fate, followersOf, trackChange } from './own-change.js'
+import { type Change, type Fate, followersOf, type Replacement } from './own-change.js'
 import { pollQuotaStall } from './quota-stall.js'
 import { type Obstacle, verdictOf } from './wait-verdict.js'
 
@@ -44,8 +45,8 @@ export interface Outcome {
   /** The instances that are gone without having left cleanly. */
   readonly disappeared: readonly Instance[]
   readonly failure?: WaitFailure | undefined
-  /** A later change has replaced the deploy's own, which does not fail the wait. */
-  readonly warning?: Fate | undefined
+  /** A later change has replaced the deploy's own after it became stable. */
+  readonly warning?: Replacement | undefined
   /** Set if the wait ended in an outage, so that the survey may be out of date. */
   readonly outage?: string | undefined
 }
@@ -69,6 +70,7 @@ export async function watchInstances(
     onProgress({ kind: 'outage', message: outage })
   }
   const onSurvey = async (survey: InstanceSurvey): Promise<boolean> => {
+    last ??= wait && unjudged(survey, wait)
     const { isOver, ...outcome } = (await judge?.(survey)) ?? {
       isOver: true,
       survey,
@@ -103,13 +105,22 @@ export async function watchInstances(
   return { ...last, outage }
 }
 
+/** The outcome if the time runs out during the reads for the first survey. It is never a success. */
+function unjudged(all: InstanceSurvey, { change, expected }: Wait): Outcome | undefined {
+  const survey = change ? followersOf(all, change) : all
+  const verdict = verdictOf(survey, [], expected)
+  return verdict.kind === 'passed'
+    ? undefined
+    : { survey, disappeared: [], failure: verdict.obstacle }
+}
+
 /** The result takes each survey, and returns the outcome in case it is the last. */
 function judgeOf(
   store: InstancesStore,
   { change, expected, onProgress }: Wait,
 ): (survey: InstanceSurvey) => Promise<Outcome & { readonly isOver: boolean }> {
   const attendance = new Attendance(store)
-  let fateAt: Awaited<ReturnType<typeof trackChange>> | undefined
+  const arrival = new Arrival(pastOf(store), change)
   let isFollowed = false
   return async (all) => {
     const survey = change ? followersOf(all, change) : all
@@ -119,17 +130,19 @@ function judgeOf(
       const failure: WaitFailure = { kind: 'unfollowed', change }
       return { survey: all, disappeared: [], failure, isOver: true }
     }
-    if (change) fateAt ??= await trackChange(pastOf(store), change)
+    const own = await arrival.take(survey)
     await attendance.take(survey)
     const { missing, vanished: disappeared } = attendance
-    const verdict = verdictOf(survey, missing, expected)
-    if (verdict.kind === 'passed') {
-      const fate = await fateAt?.(survey.revision)
-      return fate?.kind === 'replaced'
-        ? { survey, disappeared, warning: fate, isOver: true }
-        : { survey, disappeared, failure: fate, isOver: true }
+    const verdict = verdictOf(own.survey, missing, expected)
+    if (own.fate && verdict.kind !== 'failed') {
+      return { survey, disappeared, failure: own.fate, isOver: true }
     }
-    if (verdict.kind === 'waiting') onProgress?.({ kind: 'instances', survey, missing })
+    if (verdict.kind === 'passed') {
+      const fate = await arrival.fateAt(survey.revision)
+      const warning = fate?.kind === 'unchecked' ? undefined : fate
+      return { survey, disappeared, warning, isOver: true }
+    }
+    if (verdict.kind === 'waiting') onProgress?.({ kind: 'instances', survey: own.survey, missing })
     return { survey, disappeared, failure: verdict.obstacle, isOver: verdict.kind === 'failed' }
   }
 }

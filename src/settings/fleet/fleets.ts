@@ -13,7 +13,7 @@ export interface StoredRecord {
 /**
  * How a record relates to the stored settings, as far as the reader may read them.
  * - `stable`: they are the stable ones.
- * - `pending`: they have changed, and the coordinator has yet to react.
+ * - `pending`: they have changed, and their trial has yet to begin. An earlier one may be running.
  * - `trial`: they are on trial, which may be paused.
  * - `halted`: their trial has halted.
  * - `idle`: no instance keeps the record up to date, so it neither delays nor fails a wait.
@@ -23,6 +23,8 @@ export type Standing = 'stable' | 'pending' | 'trial' | 'halted' | 'idle'
 export interface Fleet extends StoredRecord {
   readonly members: readonly Instance[]
   readonly standing: Standing
+  /** One per prefix, or undefined for one that has not been read. */
+  readonly stored: readonly (StoredPrefix | undefined)[]
 }
 
 interface Reported {

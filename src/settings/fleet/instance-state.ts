@@ -19,6 +19,8 @@ export interface Instance {
   readonly state: InstanceState
   /** Those of its prefixes that the reader may not read. */
   readonly unreadable: readonly string[]
+  /** One per prefix, or undefined for one of those. */
+  readonly stored: readonly (StoredPrefix | undefined)[]
 }
 
 /** One of an instance's prefixes, as it is stored now. */

@@ -145,16 +145,17 @@ export class Surveyor {
       const { report, writtenAt } = each
       const stored = storedOf(report)
       const unreadable = report.prefixes.filter((_, at) => stored[at] === undefined)
-      const instance = { ...each, state: judgeInstance(report, writtenAt, stored), unreadable }
+      const state = judgeInstance(report, writtenAt, stored)
+      const instance = { ...each, state, unreadable, stored }
       const { record } = records.find((fleet) => isMember(instance, fleet)) ?? {}
       return record && isOvertaken(instance, record) ? { ...instance, state: 'behind' } : instance
     })
     this.#previous = observed
     const present = withoutPastFailures(judged)
-    const standings = records.map((each) => ({
-      ...each,
-      standing: standingOf(each, present, storedOf(each.record)),
-    }))
+    const standings = records.map((each) => {
+      const stored = storedOf(each.record)
+      return { ...each, stored, standing: standingOf(each, present, stored) }
+    })
     const failed = standings.filter(({ standing }) => standing === 'halted').map(failedKeyOf)
     const instances = present.map(
       (each): Instance => (failed.includes(each.key) ? { ...each, state: 'rejecting' } : each),

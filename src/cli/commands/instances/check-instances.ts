@@ -18,8 +18,8 @@ import { changeNotesOf } from './change-notes.js'
 import { jsonOf, linesOf, linesOfEdits, warningsOf } from './instances-output.js'
 import {
   describeFailure,
-  describeFate,
   describeFullQuota,
+  describeLaterChange,
   describeNotUndone,
 } from './wait-messages.js'
 import { describeProgress } from './wait-progress.js'
@@ -81,7 +81,9 @@ export async function checkInstances(
       findings.length < maxUndos ? await findUndo(store, rejected, survey.revision) : rejected,
     )
   }
-  const undone = wait?.undoOnReject ? await undoRejected(store, findings, wait.change) : undefined
+  // If the wait has passed, whatever is rejected is a later change.
+  const mayUndo = wait?.undoOnReject && outcome.failure !== undefined
+  const undone = mayUndo ? await undoRejected(store, findings, wait.change) : undefined
   const failure = outcome.failure ?? (check ? checkSurvey(survey) : undefined)
   const listing = {
     survey,
@@ -97,7 +99,7 @@ export async function checkInstances(
   const warnings = [
     ...(promoted?.warnings ?? []),
     ...warningsOf(listing, prefix),
-    outcome.warning ? describeFate(outcome.warning) : [],
+    outcome.warning ? describeLaterChange(outcome.warning) : [],
     fullPrefix === undefined ? [] : describeFullQuota(fullPrefix),
     outage ? `the list may be out of date: ${outage}` : [],
   ].flat()

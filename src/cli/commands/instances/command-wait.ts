@@ -17,7 +17,8 @@ import {
 } from './check-instances.js'
 import { WaitProgress } from './wait-progress.js'
 
-const defaultTimeoutMs = 300_000
+/** Covers a trial that is under way and then the wait's own, each with two bakes and seven slow restarts. */
+const defaultTimeoutMs = 900_000
 
 /** @throws MetastoreError `configuration-invalid` */
 export function waitOf(

@@ -72,7 +72,7 @@ function describeRollouts({ instances, fleets }: InstanceSurvey): string[] {
   const lines = fleets.map(summarizeRollout).flatMap(({ prefixes, standing, trial, text }) => {
     const line = `Rollout of ${listOf(prefixes.map(quote))}: ${text}`
     // That of a halt is among the rejections.
-    return standing === 'trial' && trial?.reason !== undefined
+    return standing !== 'idle' && trial?.reason !== undefined && trial.stage !== 'halted'
       ? [line, `  The failure: ${trial.reason}`]
       : line
   })

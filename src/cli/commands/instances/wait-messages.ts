@@ -7,6 +7,7 @@ import {
   type Instance,
   type InstanceSurvey,
   type NotUndone,
+  type Replacement,
   summarizeRollout,
   type WaitFailure,
 } from '../../../settings/index.js'
@@ -49,7 +50,7 @@ export function describeFailure(
   }
 }
 
-export function describeFate(fate: Fate): string {
+function describeFate(fate: Fate): string {
   const { revision, prefix } = fate.change
   if (fate.kind === 'unchecked') {
     return `cannot check that revision ${revision} still holds, because it is compacted or ${quote(prefix)} may not be read; deploy it again`
@@ -57,12 +58,16 @@ export function describeFate(fate: Fate): string {
   const keys = listOf(fate.keys.map(quote))
   switch (fate.kind) {
     case 'changed':
-      return `${keys} changed during the wait; find out why before you deploy again`
+      return `${keys} changed during the wait, before the awaited values were stable; find out why before you deploy again`
     case 'undone':
       return `revision ${revision} was undone during the wait, for ${keys}; find out why before you deploy it again`
     case 'replaced':
-      return `a later change has replaced revision ${revision} for ${keys}`
+      return `a later change has replaced revision ${revision} before it was stable, for ${keys}`
   }
+}
+
+export function describeLaterChange({ change, keys }: Replacement): string {
+  return `revision ${change.revision} became stable, but a later change has replaced it for ${listOf(keys.map(quote))}`
 }
 
 export function describeNotUndone(problem: NotUndone): string {

@@ -79,7 +79,8 @@ export class ImportWait {
     signal: AbortSignal,
   ): Promise<Omit<InstancesResult, 'json'> & { readonly json?: object }> {
     const wroteNothing = written === undefined
-    const change = { revision: written ?? readAt, prefix: prefixOf(file, plan), wroteNothing }
+    const keys = wroteNothing ? plannedKeys(plan) : undefined
+    const change = { revision: written ?? readAt, prefix: prefixOf(file, plan), wroteNothing, keys }
     const [endpoints] = this.#flags.endpoints
     const request = { prefix: this.#prefix, wait: { ...this.#wait, change }, endpoints }
     const stored = wroteNothing

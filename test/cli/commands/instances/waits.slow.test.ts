@@ -119,7 +119,7 @@ describe("the wait for a deploy's own change", () => {
 
   test.each([
     ['is undone', { workers: 4 }, 1, 'was undone during the wait, for "app/workers"'],
-    ['is replaced', { workers: 6 }, 0, 'a later change has replaced revision'],
+    ['is replaced', { workers: 6 }, 1, 'before it was stable, for "app/workers"'],
     ['is followed by another', { release: 2 }, 0, undefined],
   ])('if it %s', async (_, later, exitCode, problem) => {
     const { deploy, read, record, report, compact } = await openService(endpoint)
@@ -137,14 +137,122 @@ describe("the wait for a deploy's own change", () => {
   })
 
   test('does not undo the change of another deploy', async () => {
-    const { deploy, read, halt, values } = await openService(endpoint)
+    const { deploy, read, report, halt, values } = await openService(endpoint)
     const own = await deploy({ release: 2 })
     const stable = await read()
-    const bad = await deploy({ workers: 'four' })
+    await deploy({ workers: 'four' })
     await halt('failed', stable)
+    const { result, begun } = wait(own, 'app/', true)
+    await begun()
+    await report('b', { running: stable })
+    expect(await result).toMatchObject({ exitCode: 0, undone: undefined })
+    expect(await values()).toEqual(['four', 'old'])
+  })
+
+  test('does not undo an earlier change that halts its trial', async () => {
+    const { good, deploy, read, report, halt, values } = await openService(endpoint)
+    const bad = await deploy({ workers: 'four' })
+    const own = await deploy({ release: 2 })
+    const rejected = { ...(await read()), key: 'app/workers', reason: 'is wrong', cause: bad }
+    await report('a', { running: good, rejected })
+    await halt()
     expect((await wait(own, 'app/', true).result).problems).toContain(
       `not undone: the bad change is revision ${bad}, not this one`,
     )
     expect(await values()).toEqual(['four', 'old'])
+  })
+
+  test('warns if it is replaced once it is stable', async () => {
+    const { deploy, read, record, report } = await openService(endpoint)
+    const { result, begun } = wait(await deploy({ workers: 5 }))
+    await begun()
+    await record(await read())
+    await deploy({ workers: 6 })
+    await report('b', { running: await read() })
+    expect(await result).toMatchObject({
+      exitCode: 0,
+      problems: [expect.stringMatching(/^warning: revision \d+ became stable, but/)],
+    })
+  })
+})
+
+describe('a wait beside later changes', () => {
+  test.each([
+    ['another key', { release: 2 }],
+    ['its own key', { workers: 6 }],
+  ])('passes once its trial succeeds, with a change to %s behind it', async (_, later) => {
+    const { deploy, trial, report, compact, wait } = await openService(endpoint)
+    await deploy({ workers: 5 })
+    const { result, seen } = await wait()
+    const running = await trial({ name: 'baking' })
+    await deploy(later)
+    await report('b', { running })
+    await seen()
+    await compact()
+    await trial({ name: 'baking' }, running)
+    expect((await result).code).toBe(0)
+  })
+
+  test('outlasts an earlier trial, and passes with one that has further changes', async () => {
+    const { deploy, trial, report, wait } = await openService(endpoint)
+    await deploy({ release: 2 })
+    const earlier = await trial({ name: 'baking' })
+    await deploy({ workers: 5 })
+    const { result, seen } = await wait()
+    await deploy({ release: 3 })
+    const running = await trial({ name: 'baking' }, earlier)
+    await report('b', { running })
+    await deploy({ release: 4 })
+    await seen()
+    await trial({ name: 'baking' }, running)
+    const { code, out } = await result
+    expect([code, out]).toEqual([0, expect.stringContaining(`at revision ${running.revision};`)])
+  })
+
+  test.each([
+    ['a value', ({ deploy }) => deploy({ workers: 'four' })],
+    ['a deletion', ({ client }) => client.delete('app/workers')],
+  ])('fails as soon as a trial goes without %s', async (_, change) => {
+    const service = await openService(endpoint)
+    await change(service)
+    await service.trial({ name: 'baking' })
+    const { result } = await service.wait('--undo-on-reject')
+    await service.deploy({ workers: 6 })
+    await service.trial({ name: 'baking' })
+    expect(await result).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('"app/workers" changed during the wait'),
+    })
+    expect(await service.values()).toEqual(['6', 'old'])
+  })
+
+  test('goes on if its values are stored again', async () => {
+    const { deploy, read, record, report, wait } = await openService(endpoint)
+    await deploy({ workers: 5 })
+    const { result, seen } = await wait()
+    await deploy({ workers: 6 })
+    const other = await read()
+    await deploy({ workers: 5 })
+    await report('b', { running: other })
+    await record(other)
+    expect(await seen()).toEqual(['behind'])
+    const running = await read()
+    await report('b', { running })
+    await record(running)
+    expect((await result).code).toBe(0)
+  })
+
+  test.each([
+    [{ release: 2 }, 0],
+    [{ workers: 6 }, 1],
+  ])('judges instances that do not roll by what they run after %j', async (later, code) => {
+    const { deploy, read, report, wait } = await openService(endpoint, { rolls: false })
+    await deploy({ workers: 5 })
+    const { result } = await wait()
+    await deploy(later)
+    const running = await read()
+    await deploy({ release: 3 })
+    await report('b', { running })
+    expect((await result).code).toBe(code)
   })
 })
