@@ -42,7 +42,7 @@ export const runDefinition = {
     ),
     flag(
       '--bake-time <duration>',
-      'With rolling, time that the first instance must stay healthy with a change before the others get it (default: 1m)',
+      'With rolling, time that the first instance, and then the whole fleet, must stay healthy with a change (default: 1m)',
     ),
     flag(
       '--job',

@@ -8,7 +8,7 @@ export interface RollingConfigOptions<Value = unknown> {
    * Without `ready`, 3 s are added.
    */
   readonly minReadyMs?: number | undefined
-  /** How long the first instance must stay healthy with a change before the others get it. Defaults to a minute. */
+  /** How long the first instance, and then the whole fleet, must stay healthy with a change. Defaults to a minute. */
   readonly bakeTimeMs?: number | undefined
   /**
    * Checks the service, which is using `value`. It fails by returning false, throwing or not

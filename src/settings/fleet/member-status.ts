@@ -17,6 +17,7 @@ const healths = ['waiting', 'starting', 'down', 'ready', 'proven'] as const
  * - `starting`: the program is not ready yet, and still has time.
  * - `down`: it has exited, was not ready in time, or its probes keep failing.
  * - `proven`: with values that are not stable, it has been ready for the bake time or finished a job.
+ *   While a trial spreads, the bake time counts from its `lastBake`.
  */
 export type Health = (typeof healths)[number]
 

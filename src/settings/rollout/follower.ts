@@ -86,7 +86,11 @@ export class Follower<Values> {
   constructor(options: FollowerOptions<Values>) {
     const { calls, under, prefixes, reporter, onWarning } = options
     this.#options = options
-    this.#bakes = new BakeProgress(options, reporter.name)
+    this.#bakes = new BakeProgress({
+      ...options,
+      name: reporter.name,
+      onChange: () => this.#update(),
+    })
     this.#checkFleets = loneFleetCheck(calls, under, prefixes, onWarning)
     this.#link = new FleetLink({
       ...options,
@@ -235,6 +239,7 @@ export class Follower<Values> {
   close(): Promise<void> {
     this.stop()
     this.#link.close()
+    this.#bakes.end()
     const presence = this.#presence
     invariant(presence.kind === 'stopping', 'an instance must stop before it leaves')
     const leave = async (): Promise<void> => {

@@ -87,7 +87,7 @@ describe('a good change', () => {
     let isUp = true
     const fleet = await Services.start({ rolling: { ready: () => isUp } })
     await fleet.change(20)
-    await fleet.clock.advance(70_000)
+    await fleet.clock.advance(130_000)
     isUp = false
     await fleet.clock.advance(60_000)
     await fleet.all[0].restart()

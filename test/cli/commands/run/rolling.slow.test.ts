@@ -1,9 +1,12 @@
 // What a fleet of `run` does in single situations. The explorer in test/sim/rollout mixes them.
 
 import { describe, expect, test } from 'vitest'
+import { rangeOf } from '../../../../src/base/encoding/bytes.js'
+import { parseReport } from '../../../../src/settings/fleet/instance-report.js'
 import { encodeRecord } from '../../../../src/settings/fleet/rollout-record.js'
+import { summarizeRollout } from '../../../../src/settings/fleet/rollout-summary.js'
 import type { Feature } from '../../../sim/rollout/setup.js'
-import { prefixes } from '../../../sim/rollout/values.js'
+import { prefixes, reportPrefix } from '../../../sim/rollout/values.js'
 import { all, folder, old, play, type Tools } from './simulated-fleet.js'
 
 /** Also shortens the bake time to 8 s. */
@@ -161,7 +164,7 @@ describe('a good change', () => {
   ])('arrives despite %s', (list) =>
     play(4, ['ready'], async (t) => {
       await t.set('good-9')
-      await t.perform(`sleep 10, ${list}, sleep 100`)
+      await t.perform(`sleep 10, ${list}, sleep 160`)
       expect([t.serving(), await t.stage()]).toEqual([all(4, 'good-9'), undefined])
       expect(t.log.join('\n')).not.toMatch(/has failed|unhealthy|returning/)
     }),
@@ -174,7 +177,7 @@ describe('a good change', () => {
       const { length } = t.fleet.ledger.runs
       await t.perform('database 200, sleep 199')
       expect([t.fleet.ledger.runs.length, await t.stage()]).toEqual([length + 1, 'paused'])
-      await t.pass(90)
+      await t.pass(150)
       expect([t.serving(), await t.stage()]).toEqual([all(4, 'good-9'), undefined])
     }))
 
@@ -184,7 +187,7 @@ describe('a good change', () => {
       await t.perform('sleep 3, crash last, sleep 100')
       expect([t.serving(), await t.stage()]).toEqual([all(4, old), 'failed'])
       await t.perform(command)
-      expect(await t.pass(20)).toBe(3)
+      expect(await t.pass(30)).toBe(3)
       expect([t.serving(), await t.stage()]).toEqual([all(4, 'good-9'), undefined])
     }),
   )
@@ -252,6 +255,88 @@ describe('an exit with 0', () => {
       expect(await t.stage()).toBe('baking')
     }))
 })
+
+describe('the last bake', () => {
+  async function reach(t: Tools) {
+    await t.set('good-9')
+    for (let step = 0; step < 100 && !(await t.record()).trial?.lastBake; step++) await t.pass(1)
+    expect(t.serving()).toEqual(all(4, 'good-9'))
+  }
+
+  test('shows the time that is left', () =>
+    play(4, ['ready'], async (t) => {
+      await reach(t)
+      await t.pass(22)
+      const { kvs } = await t.call('range', rangeOf(reportPrefix))
+      const members = kvs.map(({ value }) => parseReport(`${value}`)).filter(({ report }) => report)
+      const fleet = { key: `${folder}record`, record: await t.record(), standing: 'trial', members }
+      expect(summarizeRollout(fleet).text).toContain('spreading, at most 40 s left')
+      await t.pass(40)
+      expect(await t.stage()).toBeUndefined()
+    }))
+
+  test.each([
+    ['crash 0', 'failed'],
+    ['sleep 55, kill 0, sleep 4, kill 1', 'lost'],
+  ])('halts after %s', (list, cause) =>
+    play(4, ['ready'], async (t) => {
+      await reach(t)
+      await t.perform(`sleep 1, ${list}, sleep 75`)
+      expect(await t.stage()).toBe(cause)
+    }),
+  )
+
+  test.each(['replace 0', 'replace last'])('takes the bake time despite a steady "%s"', (step) =>
+    play(4, ['ready'], async (t) => {
+      await reach(t)
+      await t.perform(`sleep 5, ${step}, sleep 20, ${step}, sleep 20, ${step}, sleep 10`)
+      expect(await t.stage()).toBe('spreading')
+      await t.perform(`${step}, sleep 20`)
+      expect(await t.stage()).toBeUndefined()
+    }),
+  )
+})
+
+describe('a change during a healthy trial', () => {
+  test('follows it, even if the history is compacted and instances join', () =>
+    play(2, brief, async (t) => {
+      for (let count = 10; count < 22; count++) {
+        await t.set(`good-${count}`)
+        await t.perform(`sleep 1, compact, ${count % 4 === 1 ? 'replace last, ' : ''}sleep 2`)
+      }
+      expect(t.serving()[0]).not.toBe(old)
+      await t.pass(60)
+      expect([t.serving(), await t.stage()]).toEqual([all(2, 'good-21'), undefined])
+    }))
+
+  test('replaces it if it undoes one of its keys', () =>
+    play(2, ['ready'], async (t) => {
+      await t.set('late-9')
+      await t.perform('sleep 3, set b good, sleep 3')
+      expect(t.serving().sort()).toEqual([old, 'late-9'])
+      await t.set(old)
+      await t.pass(4)
+      expect([t.serving(), await t.stage()]).toEqual([all(2, old), 'baking'])
+    }))
+
+  test('gets one trial if that fails, although it still has the bad value', () =>
+    play(4, ['ready'], async (t) => {
+      await t.set('late-9')
+      await t.perform('sleep 3, set b good, sleep 3, set b good, sleep 150')
+      expect([t.serving(), t.starts('late-9'), await t.stage()]).toEqual([all(4, old), 2, 'failed'])
+    }))
+})
+
+test('an instance that fails with the stable values does not wait for the bake time', () =>
+  play(4, ['ready'], async (t) => {
+    await t.set('good-9')
+    await t.pass(5)
+    const [healthy, ...failing] = t.fleet.pods.filter(({ program }) => program.run.values.a === old)
+    for (const { program } of failing) program.ail(100_000)
+    await t.pass(15)
+    expect(t.serving()).toEqual(t.fleet.pods.map((pod) => (pod === healthy ? old : 'good-9')))
+    expect(await t.stage()).toBe('baking')
+  }))
 
 describe('an unusable record', () => {
   const foreign = (revision: number) => {
