@@ -178,7 +178,7 @@ export class Follower<Values> {
       this.#update()
     } else if (run.isSwitch) {
       if (this.#control.isRunning || !this.#isStable(run)) return this.failed(unaskedExitReason)
-    } else if (this.#isOnTrial(run)) {
+    } else if (this.isOnTrial) {
       // It may be an undeclared job, whose work a start with the stable values would repeat.
       this.#options.report(`the trial counts this as a failure: ${unaskedExitReason}`)
       this.crashed(unaskedExitReason)
@@ -186,15 +186,16 @@ export class Follower<Values> {
     return undefined
   }
 
-  /** Whether the program has the values of a trial. */
+  /** Whether the program has the values of a trial that is running. */
   get isOnTrial(): boolean {
     const run = this.#active
-    return run !== undefined && this.#isOnTrial(run)
+    return run !== undefined && this.#isOnTrial(run) && isRunning(this.#view?.record.trial)
   }
 
   /** Whether a stop would count as a loss. A liveness probe may be the cause if the program is unhealthy. */
   get isSuspect(): boolean {
-    const isUnhealthy = this.isOnTrial && !this.#run?.checkup.isHealthy
+    const run = this.#active
+    const isUnhealthy = run !== undefined && this.#isOnTrial(run) && !run.checkup.isHealthy
     return isUnhealthy && !this.#control.failureIn(this.#view?.record.trial)
   }
 
