@@ -1,8 +1,9 @@
 import { X509Certificate } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { connectFrom } from '../../src/client/connect-from.js'
+import { createMetastore } from '../support/embedded-server.js'
 import { type Instance, installShop, members, type Shop } from './shop-example.js'
 
 let shop: Shop
@@ -49,6 +50,40 @@ test('one command runs it, and Ctrl-C stops it', async () => {
   process.kill(-dev.pid, 'SIGINT')
   await dev.ended
   expect(dev.output).toContain('stopped leading')
+})
+
+test('a value that throws in a timer halts its trial', async () => {
+  cpSync(at('src'), at('buggy'), { recursive: true })
+  onTestFinished(() => rmSync(at('buggy'), { recursive: true }))
+  const bug = 'if (settings.value.discountPercent === 13) throw new Error("unlucky")'
+  const source = readFileSync(at('src/background.ts'), 'utf8')
+  writeFileSync(
+    at('buggy/background.ts'),
+    source.replace(/await setTimeout\(settings.*/, `$&\n${bug}`),
+  )
+  await using server = await createMetastore()
+  const { client } = server
+  const defaults = { currency: 'EUR', discountPercent: 0, invoiceIntervalSeconds: 1, locale: 'en' }
+  for (const [name, value] of Object.entries(defaults))
+    await client.put(`shop/settings/defaults/${name}`, String(value))
+  await client.put('shop/secrets/production/signingKey', 'the-key-for-production')
+  const env = `export METASTORE_ENDPOINTS=${server.endpoints[0]} SHOP_ENV=production BAKE_TIME_MS=60000`
+  const start = () => shop.startService(`${env}; exec node --import tsx buggy/main.ts`)
+
+  for (const isFirst of [true, false]) {
+    await using crashing = await start()
+    if (isFirst) await client.put('shop/settings/defaults/discountPercent', '13')
+    expect((await crashing.ended).code).toBe(1)
+    expect(crashing.output).toContain('unlucky')
+    // Spares the time that the report takes to expire. That of a clean stop would stay.
+    for (const { key, value } of await client.list('shop/instances/'))
+      if (!key.includes('.rollout/') && !JSON.parse(value).exited) await client.delete(key)
+  }
+
+  await using instance = await start()
+  expect(await instance.get('/quote')).toMatchObject({ cents: 10_000 })
+  const wait = await shop.run(`${env}; metastore instances shop/instances/ --wait`)
+  expect(wait).toMatchObject({ code: 1, output: expect.stringContaining('two instances') })
 })
 
 // Each step continues from the one before.

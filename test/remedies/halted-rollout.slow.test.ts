@@ -17,7 +17,7 @@ async function haltedJob() {
   const server = await createMetastore()
   onTestFinished(() => server.close())
   const env = { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: server.endpoints[0] }
-  const rolling = `run --prefix web/ --report ${reports} --on-change rolling --ready true`
+  const rolling = `run --prefix web/ --report ${reports} --on-change rolling --job --ready true`
   const job = (needs: string, ...flags: string[]) =>
     runLine([...rolling.split(' '), ...flags, '--', 'sh', '-c', `[ $MODE = ${needs} ]`], env)
   const instances = (flag: string) => runLine(['instances', reports, flag], env)

@@ -127,6 +127,16 @@ describe('a good change', () => {
     expect(await finish()).not.toContain('"trial"')
   })
 
+  test('reaches an instance that has ignored a stop signal', async () => {
+    const fleet = await Services.start({ size: 1 })
+    void fleet.all[0].node.signal()
+    await fleet.put('pool', 20)
+    await fleet.clock.advance(290_000)
+    expect(fleet.pools).toEqual([10])
+    await fleet.clock.advance(30_000)
+    expect(fleet.pools).toEqual([20])
+  })
+
   test('skips an instance that closes before it is admitted', async () => {
     const fleet = await Services.start()
     const first = await fleet.change(20)

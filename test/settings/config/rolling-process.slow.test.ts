@@ -40,6 +40,7 @@ test.each([
   [{ rolling: { bakeTimeMs: Number.NaN } }, /bakeTimeMs.* a non-negative integer/],
   [{ rolling: { bakeTimeMs: '1m' } }, /bakeTimeMs.* a non-negative integer/],
   [{ rolling: { ready: 'curl' } }, /ready.* a function/],
+  [{ rolling: { job: 'yes' } }, /job must be a boolean/],
   [{ rolling: { minReady: 10 } }, /minReady/],
   [{ expand: 'false' }, /expand must be a boolean/],
 ])('%j is rejected', async (options, message) => {
@@ -47,7 +48,7 @@ test.each([
   await expect(opening()).rejects.toThrow(message)
 })
 
-test.concurrent.each(ways)('closing a client (%s) in a trial is a clean exit', async (way) => {
+test.concurrent.each(ways)('closing a client (%s) in a trial is a failure', async (way) => {
   await using cluster = await MetastoreCluster.create(way === 'embedded' ? 3 : 1)
   const leader = await cluster.leader()
   const server = cluster.members.find((member) => member !== leader) ?? leader
@@ -61,24 +62,23 @@ test.concurrent.each(ways)('closing a client (%s) in a trial is a clean exit', a
   await client.put('app/pool', '20')
   await waitFor('the bake time', async () => (await report())?.member?.bakeLeftMs > 0)
   await (way === 'embedded' ? server : client).close()
-  expect(hasLeftCleanly(await report())).toBe(true)
-  expect((await recordOf(leader.client)).trial).toMatchObject({
-    stage: { name: 'baking' },
-    lost: 0,
-  })
+  expect(hasLeftCleanly(await report())).toBe(false)
+  expect((await report()).member.health).toBe('down')
 })
 
 /** A Node program that runs `body` once it has its configuration. */
-function program(name: string, body: string) {
+function program(name: string, body: string, { job = false, declare = 'const' } = {}) {
   const client = served.client.namespace(`${name}/`)
   const optionsFor = (endpoints: unknown = served.server.endpoints) => {
     const script = `
       import { connect } from '${pathToFileURL(`${import.meta.dirname}/../../../dist/client.js`)}'
-      const client = connect('${endpoints}').namespace('${name}/')
+      ${declare} root = connect('${endpoints}')
+      const client = root.namespace('${name}/')
       const schema = { '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value }) } }
       const cacheFile = ${JSON.stringify(`${folder.path}/${name}.cache`)}
       const options = { report: 'instances/', cacheFile, onError() {} }
-      const config = await client.config('app/', schema, { ...options, rolling: { ready: () => true } })
+      const rolling = { ready: () => true, job: ${job} }
+      ${declare} config = await client.config('app/', schema, { ...options, rolling })
       console.log('started with', config.value.pool)
       ${body}`
     const args = ['--input-type=module', '--eval', script]
@@ -134,6 +134,48 @@ describe.concurrent('a service', () => {
     expect([waited, out]).toEqual([1, expect.stringContaining('two instances')])
   })
 
+  const serve = 'const timer = setInterval(() => {}, 1000)'
+  const handle = (then: string) =>
+    `${serve}; process.once('SIGTERM', async () => { console.log('listeners:', process.listenerCount('SIGTERM')); ${then} })`
+  test.for([
+    ['no-handler', serve, { code: null, signal: 'SIGTERM' }],
+    ['handler', handle('clearInterval(timer)'), { code: 0, signal: null }],
+    ['handler-and-close', handle('await root.close(); process.exit(7)'), { code: 7, signal: null }],
+    [
+      'first-handler',
+      handle('clearInterval(timer)').replace('.once', '.prependOnceListener'),
+      { code: 0, signal: null },
+    ],
+  ] as const)('with %s leaves a trial cleanly on SIGTERM', async ([name, body, ending]) => {
+    const { client, put, start } = program(name, body)
+    const report = async () => {
+      const entries = await client.list('instances/')
+      return parseReport(entries.find(({ key }) => !key.includes('.rollout/'))?.value ?? '').report
+    }
+    await put(10)
+    await using service = await start()
+    await put(20)
+    await waitFor('the bake time', async () => (await report())?.member?.bakeLeftMs > 0)
+    expect(await service.stop()).toEqual(ending)
+    expect(service.output).toBe(`started with 10\n${body === serve ? '' : 'listeners: 0\n'}`)
+    expect(hasLeftCleanly(await report())).toBe(true)
+    expect((await recordOf(client)).trial).toMatchObject({ lost: 0 })
+  })
+
+  test('listens for a signal only beside a handler, and not after it has closed', async () => {
+    const body = `
+      const count = () => console.log(...['SIGTERM', 'SIGINT', 'newListener', 'beforeExit'].map((name) => process.listenerCount(name)))
+      count()
+      await process.on('SIGTERM', () => {})
+      count()
+      await config.close()
+      count()`
+    const { put, run } = program('listeners', body)
+    await put(10)
+    // Node has a `newListener` listener of its own.
+    expect(await run()).toEqual([0, 'started with 10\n0 0 2 1\n2 0 2 1\n1 0 1 0\n'])
+  })
+
   test('whose listener fails returns to the stable object', async () => {
     const listener = `config.on('change', ({ value }) => {
       console.log('changed to', value.pool)
@@ -150,32 +192,40 @@ describe.concurrent('a service', () => {
 })
 
 describe.concurrent('a job that runs out of work', () => {
-  test('proves a change, and has it in an outage', async () => {
-    const { client, put, run } = program('job', '')
+  const declarations = ['const', 'await using']
+  test.for(declarations)('proves a change with %s, and has it in an outage', async (declare) => {
+    const { client, put, run } = program(`job-${declare.length}`, '', { job: true, declare })
     await put(10)
     expect(await run()).toEqual([0, 'started with 10\n'])
     const modRevision = await put(20)
     expect(await run()).toEqual([0, 'started with 20\n'])
     const { stable, trial } = await recordOf(client)
     expect([stable.state.marks, trial]).toEqual([[{ keys: 1, modRevision }], undefined])
+    // A closed configuration no longer writes its cache, so that is left to the next run.
+    if (declare !== 'const') await run()
     const [port] = await freePorts(1)
     expect(await run(`127.0.0.1:${port}`)).toEqual([0, 'started with 20\n'])
   })
 
-  test('halts a change at the second failing exit code', async () => {
-    const { client, put, run, expire } = program(
-      'failing',
-      'if (!config.value.pool) process.exitCode = 3',
-    )
+  test.for([
+    ['exit-code', 'if (!config.value.pool) process.exitCode = 3', true, 3],
+    ['exception', 'if (!config.value.pool) throw new Error("no pool")', true, 1],
+    ['undeclared', '', false, 0],
+  ] as const)('halts a change at the second failure: %s', async ([name, body, job, code]) => {
+    const declare = name === 'exit-code' ? 'const' : 'await using'
+    const { client, put, run, expire } = program(name, body, { job, declare })
     const modRevision = await put(10)
     await run()
     await put(0)
     for (const _attempt of ['first', 'second']) {
-      expect(await run()).toEqual([3, 'started with 0\n'])
+      const [exitCode, output] = await run()
+      expect([exitCode, output]).toEqual([code, expect.stringMatching(/^started with 0\n/)])
+      expect(String(output).includes('job: true')).toBe(!job)
       await expire()
     }
     expect(await run()).toEqual([0, 'started with 10\n'])
     const { stable, trial } = await recordOf(client)
     expect([stable.state.marks, trial.stage.name]).toEqual([[{ keys: 1, modRevision }], 'halted'])
+    expect(trial.stage).toMatchObject({ failure: { reason: expect.stringContaining('job: true') } })
   })
 })

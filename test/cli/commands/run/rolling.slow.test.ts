@@ -227,25 +227,27 @@ describe('a good change', () => {
 })
 
 describe('an exit with 0', () => {
-  test('after readiness proves the change', () =>
-    play(1, ['ready'], async (t) => {
+  test('of a job proves the change', () =>
+    play(1, ['ready', 'job'], async (t) => {
       await t.set('good-9')
       await t.perform('sleep 7, finish 0, sleep 5')
       expect(t.log.join()).toContain('pod-0 exits with 0')
       expect([t.serving(), t.starts(old), await t.stage()]).toEqual([['good-9'], 1, undefined])
     }))
 
-  test('within --min-ready of a restart halts the change', () =>
+  test.each([5, 30])('of a service after %i s halts the change', (seconds) =>
     play(2, ['ready', 'min-ready'], async (t) => {
       await t.set('good-9')
-      await t.pass(5)
+      await t.pass(seconds)
       t.fleet.pod('last').program.end('exited', 0)
-      await t.pass(20)
+      await t.pass(20 + seconds)
       expect([t.serving(), await t.stage()]).toEqual([all(2, old), 'failed'])
-    }))
+      expect(await t.text('record')).toContain('--job')
+    }),
+  )
 
   test('proves nothing if it follows a stop request', () =>
-    play(1, ['ready'], async (t) => {
+    play(1, ['ready', 'job'], async (t) => {
       const [pod] = t.fleet.pods
       await t.set('good-9')
       await t.pass(5)

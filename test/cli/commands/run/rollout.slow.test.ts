@@ -44,7 +44,10 @@ test('rolling warns without --ready', async () => {
 
 test('a job proves a good change, survives a bad one, and runs in an outage', async () => {
   const { server, client, optionsOf, cache } = await open()
-  const options = optionsOf(`--ready true --cache-file ${cache}`, 'echo has $A; [ $A != bad ]')
+  const options = optionsOf(
+    `--job --ready true --cache-file ${cache}`,
+    'echo has $A; [ $A != bad ]',
+  )
   const job = async () => {
     const { code, output } = await StartedProcess.run(options)
     return [code, ...output.match(/^has .*/gm)]
@@ -59,6 +62,27 @@ test('a job proves a good change, survives a bad one, and runs in an outage', as
   expect(await job()).toEqual([0, 'has 2'])
   await server.close()
   expect(await job()).toEqual([0, 'has 2'])
+})
+
+test('a job without --job runs once, halts a change, and is told about the flag', async () => {
+  const { client, env, optionsOf } = await open()
+  const job = async (flags = '--ready true') => {
+    const { code, output } = await StartedProcess.run(optionsOf(flags, 'echo has $A'))
+    // Spares the time that the report takes to expire.
+    for (const { key } of await client.list('instances/'))
+      if (!key.includes('.rollout/')) await client.delete(key)
+    return [code, ...output.match(/^has .*|--job$/gm)]
+  }
+  expect(await job()).toEqual([0, 'has 1'])
+  await client.put('web/a', '2')
+  expect(await job()).toEqual([0, 'has 2', '--job'])
+  expect(await job()).toEqual([0, 'has 2', '--job'])
+  expect(await job()).toEqual([0, 'has 1'])
+  const { code, out } = await runLine('instances instances/ --check', env)
+  expect([code, out]).toEqual([1, expect.stringContaining('--job')])
+  await runLine('instances instances/ --retry', env)
+  expect(await job('--job --ready true')).toEqual([0, 'has 2'])
+  expect((await recordOf(client)).trial).toBeUndefined()
 })
 
 test('a start outlasts its wait for an admission, which a killed instance holds up', async () => {

@@ -195,6 +195,7 @@ test.each([
   ['run --prefix web- --report web-instances/ -- true', 'overlaps the watched prefix "web-"'],
   ['run --prefix web/ --report= -- true', '--report: must not be empty'],
   ['run --prefix web/ --on-change rolling -- true', 'rolling requires --report'],
+  ['run --prefix web/ --job -- true', '--job requires --on-change rolling'],
   ['run --prefix web/ --bake-time 1m -- true', '--bake-time requires --on-change rolling'],
   ['run --prefix web/ --bake-time soon -- true', '--bake-time: '],
   ['run --prefix web/ --bake-time 0s -- true', '--bake-time'],
