@@ -1,4 +1,4 @@
-// What the fixture `rollout-2` holds.
+// What the fixtures of rollout state format 2 hold.
 import type { InstanceReport } from '../../src/settings/fleet/instance-report.js'
 import type { RolloutRecord } from '../../src/settings/fleet/rollout-record.js'
 
@@ -7,7 +7,7 @@ export const state = (revision: number) => ({
   marks: [{ keys: 1, modRevision: revision }],
 })
 
-export const record: RolloutRecord = {
+const record: RolloutRecord = {
   prefixes: ['web/'],
   stable: { id: 3, state: state(2) },
   trial: {
@@ -25,7 +25,7 @@ export const record: RolloutRecord = {
   wave: ['a-1-1f'],
 }
 
-export const report: InstanceReport = {
+const report: InstanceReport = {
   host: 'a',
   pid: 1,
   prefixes: ['web/'],
@@ -41,3 +41,16 @@ export const report: InstanceReport = {
     bakeLeftMs: 5000,
   },
 }
+
+/** Oldest first. A later one has the optional fields that its release has added. */
+export const rolloutFixtures = [
+  { name: 'rollout-2', record, report },
+  {
+    name: 'rollout-2-0.12.0',
+    record: {
+      ...record,
+      trial: { ...record.trial, pioneers: ['a-1-1f'], lastBake: 7, followsUndo: true },
+    },
+    report: { ...report, member: { ...report.member, outlasted: 7, isFaltering: true } },
+  },
+]

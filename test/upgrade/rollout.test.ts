@@ -7,7 +7,7 @@ import { parseRecord } from '../../src/settings/fleet/rollout-record.js'
 import { cacheFileAt, SnapshotCache } from '../../src/settings/source/snapshot-cache.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { unpackFixture } from './fixture.js'
-import { record, report, state } from './rollout-contents.js'
+import { rolloutFixtures, state } from './rollout-contents.js'
 
 async function pathIn(fixture: string, file: string): Promise<string> {
   const folder = await temporaryFolder('fixture')
@@ -54,8 +54,13 @@ test.each(['rollout', 'rollout-0.10.0'])(
   },
 )
 
-test('the record and the report in the current format open whole', async () => {
-  const fixture = `rollout-${currentFormat('rolloutRecord')}`
-  expect(parseRecord(await read(fixture, 'record'), 8)).toEqual({ record })
-  expect(parseReport(await read(fixture, 'report'))).toEqual({ report })
+test.each(rolloutFixtures)('the record and the report of $name open whole', async (fixture) => {
+  const { name, record, report } = fixture
+  expect(parseRecord(await read(name, 'record'), 8)).toEqual({ record })
+  expect(parseReport(await read(name, 'report'))).toEqual({ report })
+})
+
+test('the current format has a fixture', () => {
+  const names = rolloutFixtures.map(({ name }) => name)
+  expect(names).toContain(`rollout-${currentFormat('rolloutRecord')}`)
 })
