@@ -5,6 +5,7 @@ import { SimulatedClock } from '../simulated-clock.js'
 import { Fleet } from './fleet.js'
 import { checkGuarantee } from './guarantee.js'
 import { Operator } from './operator.js'
+import { checkProgress } from './progress.js'
 import { drawScenario, parseScenario } from './scenario.js'
 import { Server } from './server.js'
 import { type Feature, Setup } from './setup.js'
@@ -55,6 +56,7 @@ function play(seed: number, scenario: Scenario<Feature>, note?: (line: string) =
       await stage.operator.finish()
       checkGuarantee(fleet.ledger)
       checkVerdicts(fleet.ledger)
+      checkProgress(fleet.ledger)
     } catch (error) {
       fleet.ledger.violate('the run fails', error.stack)
     }

@@ -9,6 +9,10 @@ import type { Server } from './server.js'
 import type { Setup } from './setup.js'
 import { type Kind, keys, prefixes, reportPrefix, storedKey, type Values } from './values.js'
 
+const compactionMs = 120_000
+
+type Kinds = Record<string, Kind | 'next' | undefined>
+
 /** The pods of one service, its store, and whoever changes them. */
 export class Fleet implements Surroundings {
   readonly clock: SimulatedClock
@@ -30,10 +34,15 @@ export class Fleet implements Surroundings {
     this.ledger = new Ledger(setup, () => this.clock.nowMs())
     for (const prefix of prefixes) this.recordChanges(prefix)
     this.recordReports()
+    if (setup.has('compacting')) this.compactRegularly(this.random.below(compactionMs))
   }
 
-  /** Writes new values in one revision, even during an outage. An absent kind deletes the key. */
-  async write(kinds: Record<string, Kind | 'next' | undefined>): Promise<void> {
+  /** Writes new values in one revision, which it returns, even during an outage. An absent kind deletes the key. */
+  async write(kinds: Kinds): Promise<number> {
+    return (await this.clock.complete(this.send(kinds))).header.revision
+  }
+
+  private send(kinds: Kinds) {
     const success = Object.entries(kinds).map(([name, kind]) => {
       const key = Buffer.from(storedKey(name))
       if (kind === undefined) return deleteOp({ key })
@@ -42,7 +51,7 @@ export class Fleet implements Surroundings {
       const detectable = isUnseen ? 'crash' : unprobed || kind
       return putOp({ key, value: Buffer.from(`${detectable}-${++this.serial}`) })
     })
-    await this.clock.complete(this.server.store.txn({ success }, asProgram))
+    return this.server.store.txn({ success }, asProgram)
   }
 
   /** Writes stored values again, without a lease. An absent one is deleted. */
@@ -70,14 +79,38 @@ export class Fleet implements Surroundings {
       this.clock.schedule(delayMs, () => void this.lease(45, `good-${++this.serial}`))
   }
 
+  /** Gives `b` a new value twice per bake time. */
+  churn(durationMs: number): void {
+    this.ledger.disturb('changes', undefined, durationMs)
+    for (let delayMs = 0; delayMs < durationMs; delayMs += this.setup.bakeMs / 2)
+      this.clock.schedule(delayMs, () => void this.send({ b: 'good' }))
+  }
+
+  /** Writes a new `x`. For that long, the database rejects the older ones. */
+  async rekey(durationMs: number): Promise<void> {
+    const { ledger, setup, serial } = this
+    ledger.disturb('database', undefined, durationMs, ({ x }) => Number(x?.split('-')[1]) > serial)
+    // Without a probe, only an exit shows that a program is down.
+    if (!setup.has('ready'))
+      for (const { program } of this.pods.filter((pod) => pod.isServing))
+        program.end('starved', setup.failureCode)
+    await this.write({ x: 'good' })
+  }
+
   async compact(): Promise<void> {
     const { store } = this.server
     // A write elsewhere, because a revision can be compacted only once.
-    const compacting = store.put({ key: Buffer.from('other') }, asProgram).then(({ header }) => {
-      this.ledger.compactions.push({ atMs: this.clock.nowMs(), revision: header.revision })
-      return store.compact({ revision: header.revision }, asProgram)
+    const { revision } = (await store.put({ key: Buffer.from('other') }, asProgram)).header
+    this.ledger.compactions.push({ atMs: this.clock.nowMs(), revision })
+    this.note(`revision ${revision} is compacted`)
+    await store.compact({ revision }, asProgram)
+  }
+
+  private compactRegularly(delayMs: number): void {
+    this.clock.schedule(delayMs, () => {
+      void this.compact()
+      this.compactRegularly(compactionMs)
     })
-    await this.clock.complete(compacting)
   }
 
   add(version = this.version): Pod {
@@ -137,15 +170,11 @@ export class Fleet implements Surroundings {
     const { ledger, clock } = this
     const isQuiet = () =>
       ledger.stored.atMs < clock.nowMs() - 2000 &&
+      ledger.record?.atMs < clock.nowMs() - 500 &&
       ledger.disturbancesIn(clock.nowMs(), Infinity).length === 0 &&
       [undefined, 'halted'].includes(ledger.record?.trial?.stage) &&
       this.pods.every(({ isServing, program }) => isServing && ledger.hasWorked(program.run))
-    await this.until(isQuiet, this.rolloutMs)
-  }
-
-  /** The most that a good change takes in a calm fleet. Fleets of 7 have the most waves. */
-  get rolloutMs(): number {
-    return this.setup.bakeMs + 8 * this.setup.turnMs + 5000
+    await this.until(isQuiet, this.setup.rolloutMs)
   }
 
   private recordChanges(prefix: string): void {

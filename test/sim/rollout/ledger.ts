@@ -2,6 +2,7 @@
 // stated in: what the record called stable, whom it admitted, and when each report existed.
 
 import type { RolloutRecord, Version } from '../../../src/settings/fleet/rollout-record.js'
+import { Lock } from './lock.js'
 import type { Setup } from './setup.js'
 import { idOf, type Kind, type Values } from './values.js'
 
@@ -31,7 +32,6 @@ export interface Life extends Period {
   /** That of its report. */
   readonly name: string
   readonly pod: PodRecord
-  readonly hadCache: boolean
   readonly runs: Run[]
   readonly log: string[]
   readonly signals: { readonly signal: string; readonly atMs: number }[]
@@ -55,15 +55,17 @@ export interface Run {
   sickMs: number
   endMs: number
   /**
-   * `exited` is by its values, `starved` for lack of the database, and `finished` with 0. `stopped` is by
-   * the rollout, `killed` hits only the program, and `probed`, `fault` and `oom` hit the whole process.
+   * `exited` is by its values, `starved` for lack of the database, and `finished` a declared job. `stopped` is by
+   * the rollout, `killed` is any other end of only the program, and `probed`, `fault` and `oom` hit the whole process.
    */
   ending?: 'exited' | 'starved' | 'finished' | 'stopped' | 'killed' | 'probed' | 'fault' | 'oom'
 }
 
 export interface Disturbance extends Period {
   /** `database` fails all probes, and `ailment` those of one program. */
-  readonly kind: 'network' | 'database' | 'ailment' | 'jobs' | 'lease'
+  readonly kind: 'network' | 'database' | 'ailment' | 'jobs' | 'lease' | 'changes'
+  /** After a password change, the values with which the database still works. */
+  readonly spares?: (values: Values) => boolean
   /** Absent if it concerns all. */
   readonly pod?: PodRecord
 }
@@ -97,6 +99,7 @@ export class Ledger {
   /** When the operator's commands ran. */
   readonly retries: Period[] = []
   readonly promotions: Period[] = []
+  readonly lock = new Lock()
   /** The first of each kind. */
   readonly violations = new Map<string, string>()
 
@@ -127,9 +130,9 @@ export class Ledger {
     this.changes.push({ revision, atMs: this.nowMs(), values, id: idOf(values) })
   }
 
-  addLife(name: string, pod: PodRecord, hadCache: boolean): Life {
+  addLife(name: string, pod: PodRecord): Life {
     const lists = { runs: [], log: [], signals: [], reports: [] }
-    this.lives.set(name, { name, pod, hadCache, fromMs: this.nowMs(), toMs: Infinity, ...lists })
+    this.lives.set(name, { name, pod, fromMs: this.nowMs(), toMs: Infinity, ...lists })
     return this.lives.get(name)
   }
 
@@ -167,8 +170,19 @@ export class Ledger {
       if (!current.admitted.has(life)) current.admitted.set(life, atMs)
   }
 
-  disturb(kind: Disturbance['kind'], pod?: PodRecord, durationMs = 0): void {
-    this.disturbances.push({ kind, pod, fromMs: this.nowMs(), toMs: this.nowMs() + durationMs })
+  disturb(
+    kind: Disturbance['kind'],
+    pod?: PodRecord,
+    durationMs = 0,
+    spares?: Disturbance['spares'],
+  ): void {
+    this.disturbances.push({
+      kind,
+      pod,
+      spares,
+      fromMs: this.nowMs(),
+      toMs: this.nowMs() + durationMs,
+    })
   }
 
   disturbancesIn(fromMs: number, toMs: number): Disturbance[] {
@@ -182,9 +196,11 @@ export class Ledger {
     )
   }
 
-  lacksDatabase(fromMs: number, toMs = fromMs): boolean {
-    return this.disturbances.some(
-      (each) => each.kind === 'database' && overlaps(each, fromMs, toMs),
+  /** Returns what keeps a program with these values from its database now. */
+  outageFor(values: Values): Disturbance | undefined {
+    const nowMs = this.nowMs()
+    return this.disturbances.find(
+      (each) => each.kind === 'database' && overlaps(each, nowMs) && !each.spares?.(values),
     )
   }
 

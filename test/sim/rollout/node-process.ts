@@ -24,7 +24,7 @@ export class NodeProcess implements ConfigHost {
   /** `process.exitCode` */
   code = 0
   private readonly idleListeners = new Set<(code: number) => void>()
-  private readonly stopListeners = new Set<() => Promise<void>>()
+  private readonly stopObservers = new Set<{ listener(): Promise<void>; isUrgent: boolean }>()
 
   constructor(private readonly machine: Machine) {}
 
@@ -41,13 +41,18 @@ export class NodeProcess implements ConfigHost {
   }
 
   /** Emits SIGTERM. A process without a handler exits once this resolves. */
-  async signal(): Promise<void> {
-    await Promise.all([...this.stopListeners].map((listener) => listener()))
+  async signal(isHandled = true): Promise<void> {
+    const observers = [...this.stopObservers].filter(({ isUrgent }) => isHandled || isUrgent)
+    await Promise.all(observers.map(({ listener }) => listener()))
   }
 
   readonly onStop = (listener: () => Promise<void>) => {
-    this.stopListeners.add(listener)
-    return { setUrgent() {}, close: () => void this.stopListeners.delete(listener) }
+    const observer = { listener, isUrgent: false }
+    this.stopObservers.add(observer)
+    return {
+      setUrgent: (isUrgent: boolean) => void Object.assign(observer, { isUrgent }),
+      close: () => void this.stopObservers.delete(observer),
+    }
   }
   readonly cacheAt = () => this.machine.cache
   readonly newIdentity = () => this.machine.identity

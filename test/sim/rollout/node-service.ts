@@ -8,6 +8,8 @@ import { failsSchema, type Values } from './values.js'
 
 /** How long the requests that follow `beforeExit` keep a process alive. */
 const lingerMs = 700
+/** The most that the client delays a signal which the process does not handle. */
+const signalDelayMs = 2000
 
 /**
  * A service that uses `client.config` with `rolling`, in the place of `run`. Its `change` listener
@@ -32,10 +34,10 @@ export class NodeService {
 
   /** Resolves with the exit code. */
   run(connection: Connection): Promise<number> {
-    const { prefixes, required, under: report, minReadyMs, bakeMs } = this.settings
+    const { prefixes, required, under: report, minReadyMs, bakeMs, isJob } = this.settings
     const { probe } = this.host
     const ready = probe && ((_, signal) => probe(new Map(), signal))
-    const rolling = { minReadyMs, bakeTimeMs: bakeMs, ready }
+    const rolling = { minReadyMs, bakeTimeMs: bakeMs, ready, job: isJob }
     const validate = (value: Values) =>
       this.setup.has('schema') && failsSchema(value, this.version)
         ? { issues: [{ message: 'is invalid' }] }
@@ -57,13 +59,11 @@ export class NodeService {
 
   /** It has no handler until its configuration is loaded. */
   receive(): void {
-    if (this.config) {
-      void this.node.signal()
-      void this.close()
-    } else {
-      this.isStopping = true
-      this.exit(143)
-    }
+    this.isStopping = true
+    const told = this.node.signal(this.config !== undefined)
+    if (this.config) return void this.config.close().then(() => this.exit(0))
+    void told.then(() => this.exit(143))
+    this.host.clock.schedule(signalDelayMs, () => this.exit(143))
   }
 
   private change(values: Values): void {
@@ -81,20 +81,15 @@ export class NodeService {
     )
     const program = this.host.spawn(new Map(entries)) as SimulatedProgram
     this.program = program
-    void program.exited.then((code) => {
+    void program.exited.then(async (code) => {
       if (program !== this.program || this.isStopping) return
-      if (code !== 0 && !this.setup.has('orderly')) return this.exit(255)
       this.isStopping = true
+      if (this.setup.has('closing')) await this.config.close()
+      if (code !== 0 && !this.setup.has('orderly')) return this.exit(255)
       this.node.code = code
       this.node.idle()
       this.host.clock.schedule(lingerMs, () => this.exit(code))
     })
     return program
-  }
-
-  private async close(): Promise<void> {
-    this.isStopping = true
-    await this.config.close()
-    this.exit(0)
   }
 }

@@ -6,11 +6,11 @@ import {
 import { SimulatedProcess } from '../world/process.js'
 import { Connection } from './connection.js'
 import type { Fleet } from './fleet.js'
-import { checkPassedWait } from './guarantee.js'
-import { type Life, type Period, seconds } from './ledger.js'
+import { checkDeploy, checkPassedWait } from './guarantee.js'
+import { type Change, type Life, type Period, seconds } from './ledger.js'
 import type { Pod } from './pod.js'
 import type { User } from './server.js'
-import { badKeys, reportPrefix, unleasedIdOf } from './values.js'
+import { badKeys, type Kind, prefixOf, reportPrefix, unleasedIdOf } from './values.js'
 import { checkUndo } from './verdict-rules.js'
 
 /** Runs the commands of a deploy, and checks that the fleet gets on once the faults have stopped. */
@@ -21,19 +21,31 @@ export class Operator {
   constructor(private readonly fleet: Fleet) {}
 
   /** Runs `instances --wait --expect SIZE`. */
-  async wait(timeoutMs: number, undoOnReject = false) {
+  async wait(timeoutMs: number, undoOnReject = false, own?: Change) {
     const { ledger, setup, pods, clock } = this.fleet
-    const wait = { timeoutMs, expected: pods.length, undoOnReject }
+    const change = own && { revision: own.revision, prefix: prefixOf('a') }
+    const wait = { timeoutMs, expected: pods.length, undoOnReject, change }
     const fromMs = clock.nowMs()
     const result = await this.instances(setup.has('restricted') ? 'restricted' : 'root', { wait })
     const toMs = clock.nowMs()
-    if (result.exitCode === 0) checkPassedWait(ledger, { fromMs, toMs }, result.text)
+    if (own) checkDeploy(ledger, own, result.exitCode, result.text)
+    else if (result.exitCode === 0) checkPassedWait(ledger, { fromMs, toMs }, result.text)
     if (result.hasWritten) checkUndo(ledger, fromMs, result.text)
     return { ...result, durationMs: toMs - fromMs }
   }
 
-  startWait(undoOnReject: boolean): void {
-    const waiting = this.wait(this.fleet.rolloutMs + 30_000, undoOnReject)
+  async deploy(kind: Kind): Promise<void> {
+    const { fleet } = this
+    const revision = await fleet.write({ a: kind })
+    await fleet.clock.until(() => fleet.ledger.stored.revision >= revision)
+    this.startWait(
+      false,
+      fleet.ledger.changes.find((each) => each.revision === revision),
+    )
+  }
+
+  startWait(undoOnReject: boolean, own?: Change): void {
+    const waiting = this.wait(2 * this.fleet.setup.rolloutMs + 10_000, undoOnReject, own)
     this.background.add(waiting)
     void waiting.then(() => this.background.delete(waiting))
   }
@@ -113,23 +125,29 @@ export class Operator {
     ledger.violate('liveness, a good change never arrives', this.describe())
   }
 
-  /** Bad values leave no instance down, unless the stable ones are bad too, or compacted. */
+  /** Bad values leave no instance down, unless the stable ones are bad too. One that cannot get those names the remedy. */
   private async expectService(): Promise<void> {
     const { fleet } = this
     const { ledger, clock } = fleet
-    const lacksStable = () =>
-      this.lacksGoodStable() || ledger.wasStableCompacted(clock.nowMs(), clock.nowMs())
+    const isTold = ({ record, program }: Pod) =>
+      !program &&
+      ledger.wasStableCompacted(clock.nowMs(), clock.nowMs()) &&
+      ledger.lives
+        .values()
+        .some(({ pod, log }) => pod === record && log.some((line) => /--retry/.test(line)))
+    const works = ({ isServing, program }: Pod) =>
+      isServing && ['good', 'solo'].includes(program.run.behaviour)
     const isOver = () =>
-      fleet.pods.every(({ isServing, program }) => isServing && program.run.behaviour === 'good') &&
+      fleet.pods.every((pod) => works(pod) || isTold(pod)) &&
       ledger.stored.atMs < clock.nowMs() - 2000 &&
       !['baking', 'spreading', 'checking'].includes(ledger.record?.trial?.stage)
-    if (!(await fleet.until(() => isOver() || lacksStable(), this.patienceMs)))
+    if (!(await fleet.until(() => isOver() || this.lacksGoodStable(), this.patienceMs)))
       ledger.violate('liveness, a bad change keeps an instance down', this.describe())
   }
 
   /** Enough for four trials that time out, and for the longest pause between two. */
   private get patienceMs(): number {
-    return 4 * (this.fleet.rolloutMs + 60_000) + 400_000
+    return 4 * (this.fleet.setup.rolloutMs + 60_000) + 400_000
   }
 
   private lacksGoodStable(): boolean {

@@ -1,15 +1,9 @@
 import { expect, test } from 'vitest'
 import { runRolloutSeed } from './explore.js'
-import { type RolloutBug, rolloutBugs } from './planted-bugs.js'
+import { rolloutBugs } from './planted-bugs.js'
 
-async function seedThatFinds({ seed: first, violation, inject }: RolloutBug) {
+test.for(rolloutBugs)('the explorer finds that $name', async ({ steps, violation, inject }) => {
+  expect((await runRolloutSeed(1, { steps })).failure).toBeUndefined()
   using _bug = inject()
-  for (let seed = first; seed < first + 200; seed++)
-    if ((await runRolloutSeed(seed)).kinds.includes(violation)) return seed
-}
-
-test.for(rolloutBugs)('a seed finds that $name', async (bug) => {
-  const seed = await seedThatFinds(bug)
-  expect(seed).toBeDefined()
-  expect((await runRolloutSeed(seed)).failure).toBeUndefined()
+  expect((await runRolloutSeed(1, { steps })).failure).toContain(violation)
 })

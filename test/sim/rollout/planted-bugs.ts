@@ -1,28 +1,20 @@
 import { vi } from 'vitest'
-import * as verdicts from '../../../src/settings/deploy/wait-verdict.js'
+import { Arrival } from '../../../src/settings/deploy/arrival.js'
 import * as admission from '../../../src/settings/fleet/admission.js'
 import * as decisions from '../../../src/settings/fleet/reconcile.js'
 import { Checkup } from '../../../src/settings/rollout/checkup.js'
 import * as firstValues from '../../../src/settings/rollout/first-values.js'
-
-export interface RolloutBug {
-  readonly name: string
-  readonly violation: string
-  /** The first that finds it. If the explorer changes, the test searches on from there. */
-  readonly seed: number
-  inject(): Disposable
-}
+import type { ExplorerBug } from '../run/exploration.js'
 
 const { admit } = admission
 const { reconcile } = decisions
-const { verdictOf } = verdicts
 
 /** At least one for each line of the guarantee. They replace a module's function, which only Vitest can do. */
-export const rolloutBugs: readonly RolloutBug[] = [
+export const rolloutBugs: readonly ExplorerBug[] = [
   {
     name: 'a start takes the stored values',
-    violation: 'line 1, a process runs a change without admission',
-    seed: 1,
+    violation: 'line 1, a process starts with halted values',
+    steps: '2 ready brief: set a soon, sleep 20, replace 0, sleep 3',
     inject: () =>
       vi
         .spyOn(firstValues, 'decideStart')
@@ -30,8 +22,8 @@ export const rolloutBugs: readonly RolloutBug[] = [
   },
   {
     name: 'lost instances are not counted',
-    violation: 'line 2, a trial harms three processes',
-    seed: 52,
+    violation: 'line 2, a trial harms too many processes',
+    steps: '3 ready brief: set a oom, sleep 60',
     inject: () =>
       vi
         .spyOn(decisions, 'reconcile')
@@ -42,13 +34,13 @@ export const rolloutBugs: readonly RolloutBug[] = [
   {
     name: 'one more probe proves a change',
     violation: 'line 2, an unproven change becomes stable',
-    seed: 1,
+    steps: '1 ready brief: set a good',
     inject: () => vi.spyOn(Checkup.prototype, 'bakeLeftMs', 'get').mockReturnValue(0),
   },
   {
     name: 'a wave does not wait for a start',
     violation: 'line 3, too many instances restart at once',
-    seed: 1,
+    steps: '4 ready brief slow: set a good',
     inject: () =>
       vi.spyOn(admission, 'admit').mockImplementation((record, fleet, nextId) => {
         const hurried = fleet.map((each) =>
@@ -58,18 +50,16 @@ export const rolloutBugs: readonly RolloutBug[] = [
       }),
   },
   {
-    name: 'a wait looks only at the reports',
-    violation: 'line 4, a wait passes before the change is stable',
-    seed: 14,
+    name: 'a wait forgets which values are its own',
+    violation: 'line 4, a deploy passes although its value was never stable',
+    steps: '1 ready brief: deploy crash, set a good',
     inject: () =>
-      vi
-        .spyOn(verdicts, 'verdictOf')
-        .mockImplementation((survey, ...rest) => verdictOf({ ...survey, fleets: [] }, ...rest)),
+      vi.spyOn(Arrival.prototype, 'take').mockImplementation(async (survey) => ({ survey })),
   },
   {
     name: 'a paused trial never begins again',
     violation: 'liveness, a good change never arrives',
-    seed: 16,
+    steps: '2 ready brief needy: database 15, set a good',
     inject: () =>
       vi
         .spyOn(decisions, 'reconcile')

@@ -103,11 +103,12 @@ export class Pod {
       minReadyMs: setup.minReadyMs || undefined,
       readyTimeoutMs: setup.readyTimeoutMs,
       bakeMs: setup.has('brief') ? setup.bakeMs : undefined,
+      isJob: setup.has('job'),
       checkSchema: setup.has('schema') ? this.checkSchema : undefined,
     } as const
     const identity = { host: this.record.name, pid, nonce: random.below(2 ** 32).toString(16) }
     const name = Object.values(identity).join('-')
-    const record = ledger.addLife(name, this.record, this.cacheText !== undefined)
+    const record = ledger.addLife(name, this.record)
     const host = { ...this.hostOf(process, record), identity }
     const life: Container = {
       record,
@@ -125,6 +126,7 @@ export class Pod {
         // Without the store and a cache, `run` has nothing to start with.
         if (error.code === undefined && !(error instanceof SchemaError))
           this.fleet.ledger.violate('run throws', error.stack)
+        record.log.push(messageOf(error))
         this.note(messageOf(error))
         this.exited(life, 1)
       },

@@ -15,6 +15,7 @@ export class SimulatedProgram implements Program {
   /** When the next probe fails although the program serves. */
   private blipMs = Infinity
   private ailsUntilMs = 0
+  private release = () => {}
 
   constructor(
     environment: Environment,
@@ -38,11 +39,16 @@ export class SimulatedProgram implements Program {
       process.schedule(delayMs, () => run.ending === undefined && act())
     const startMs = setup.startMs - random.below(500)
     const lifeMs = { crash: startMs, soon: startMs + 2000, late: setup.lateMs }[behaviour]
-    if (lifeMs !== undefined) after(lifeMs, () => this.end('exited', 1))
+    if (lifeMs !== undefined) after(lifeMs, () => this.end('exited', setup.failureCode))
     if (behaviour === 'crash' || behaviour === 'hang') return
     after(startMs, () => {
-      if (setup.has('needy') && ledger.lacksDatabase(nowMs())) this.end('starved', 1)
-      else run.readyMs = nowMs()
+      const outage = ledger.outageFor(values)
+      if (outage && (setup.has('needy') || (outage.spares && !setup.has('ready'))))
+        return this.end('starved', setup.failureCode)
+      run.readyMs = nowMs()
+      this.release = ledger.lock.request(() => {
+        if (behaviour === 'solo') after(4000, () => this.end('exited', setup.failureCode))
+      })
     })
     if (behaviour === 'oom') after(setup.strikeMs, killContainer)
     if (behaviour === 'sick') after(setup.strikeMs, () => Object.assign(run, { sickMs: nowMs() }))
@@ -70,22 +76,24 @@ export class SimulatedProgram implements Program {
     const nowMs = ledger.nowMs()
     const isBlip = nowMs >= this.blipMs
     if (isBlip) this.blipMs = Infinity
-    const isAiling = isBlip || nowMs < this.ailsUntilMs || ledger.lacksDatabase(nowMs)
+    const isAiling = isBlip || nowMs < this.ailsUntilMs || ledger.outageFor(run.values)
     const passes = this.isServing && !isAiling
     if (passes) run.passedMs ??= nowMs
     else if (run.readyMs < Infinity) run.failedProbes.push(nowMs)
     return passes
   }
 
-  /** Exits with 0, if it has been ready with good values. */
+  /** Exits with 0, if it has been ready with good values. Only a declared job may. */
   finish(): void {
-    if (this.isServing && this.ledger.hasWorked(this.run)) this.end('finished', 0)
+    const ending = this.ledger.setup.has('job') ? 'finished' : 'killed'
+    if (this.isServing && this.ledger.hasWorked(this.run)) this.end(ending, 0)
   }
 
   /** It stops serving at once. Only the first cause counts. */
   end(ending: Run['ending'], code?: number): void {
     if (this.run.ending === undefined)
       Object.assign(this.run, { ending, endMs: this.ledger.nowMs() })
+    this.release()
     if (code !== undefined) this.exit(code)
   }
 

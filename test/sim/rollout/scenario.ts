@@ -22,9 +22,13 @@ const shares: Record<Feature, number> = {
   etcd: 10,
   flaky: 40,
   creeping: 10,
-  node: 20,
+  node: 25,
   throwing: 40,
   orderly: 40,
+  closing: 40,
+  piped: 20,
+  job: 5,
+  compacting: 30,
 }
 
 /** These look like failures of a good change. */
@@ -56,7 +60,7 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
           ...(below(2) ? draw('promote') : []),
           ...draw(pick(['upgrade', 'migrate', 'migrate'])),
         ]
-      : [...draw('set'), ...any(below(5))]
+      : [...draw(pick(['set', 'set', 'set', 'deploy'])), ...any(below(5))]
   const falseAlarm = () => [
     `set ${operands.keys()} good`,
     ...(below(2) ? ['guard'] : []),
@@ -70,9 +74,19 @@ export function drawScenario(seed: number, members?: number): Scenario<Feature> 
   const chosen = features.filter((feature) => below(100) < shares[feature])
   const scenario = { size: members ?? size(), features: chosen, steps: drawn }
   // In a third of the seeds, the programs are jobs that finish amid the other steps.
-  for (let count = pick([0, 0, 0, 0, 1, 2]); count > 0; count--)
+  const jobs = pick([0, 0, 0, 0, 1, 2])
+  // A few of those fleets lack the flag.
+  if (jobs > 0 && below(8) > 0 && !chosen.includes('job')) chosen.push('job')
+  for (let count = jobs; count > 0; count--)
     drawn.splice(1 + below(drawn.length), 0, ...draw(pick(['finish', 'batches', 'batches'])))
   if (below(12) === 0) drawn.splice(below(drawn.length), 0, 'rotate 100')
+  // These show their faults only if they last, and a rescue only beside a long bake time.
+  const lasting = below(25)
+  if (lasting === 0) drawn.unshift('churn 100', `sleep ${pick([5, 100])}`)
+  if (lasting === 1) {
+    drawn.unshift('rekey 70', `sleep ${pick([5, 45, 45])}`)
+    return { ...scenario, features: chosen.filter((feature) => feature !== 'brief') }
+  }
   return scenario
 }
 

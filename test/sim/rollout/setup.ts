@@ -36,6 +36,14 @@ export const features = [
   'throwing',
   /** With `node`, a failing process sets `process.exitCode`, instead of calling `process.exit(-1)`. */
   'orderly',
+  /** With `node`, the service closes its configuration before a failure shows, as `await using` does. */
+  'closing',
+  /** A failing program exits with 0, as behind `| tee`. A job must not, so `job` overrides it. */
+  'piped',
+  /** `--job` */
+  'job',
+  /** The store is compacted every two minutes. */
+  'compacting',
 ] as const
 
 export type Feature = (typeof features)[number]
@@ -87,6 +95,15 @@ export class Setup {
   /** The most that a good restart takes, from SIGTERM until the next instance may follow. */
   get turnMs(): number {
     return (this.has('ready') ? this.startMs : 3000) + this.probingMs + 1500
+  }
+
+  /** The most that a good change takes in a calm fleet. Fleets of 7 have the most waves. */
+  get rolloutMs(): number {
+    return 2 * this.bakeMs + 8 * this.turnMs + 5000
+  }
+
+  get failureCode(): number {
+    return this.has('piped') && !this.has('job') ? 0 : 1
   }
 
   /** How long the liveness probe tolerates a program that does not serve. */

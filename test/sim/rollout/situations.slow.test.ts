@@ -6,6 +6,7 @@ import { recordLimits } from '../../../src/settings/fleet/rollout-record.js'
 import { withFleet } from './explore.js'
 import { checkGuarantee } from './guarantee.js'
 import { Operator } from './operator.js'
+import { checkProgress } from './progress.js'
 import { parseScenario } from './scenario.js'
 import { steps } from './steps.js'
 import { reportPrefix } from './values.js'
@@ -23,6 +24,7 @@ function outcomeOf(text: string) {
     await fleet.settle()
     checkGuarantee(ledger)
     checkVerdicts(ledger)
+    checkProgress(ledger)
     expect(ledger.violations).toEqual(new Map())
     const running = new Set(pods.map((pod) => (pod.isServing ? pod.program.run.id : 'down')))
     const trials = ledger.trials.map(({ halt, stage }) => halt?.cause ?? stage)
@@ -79,7 +81,33 @@ test.for([
     second,
     'paused spreading',
   ],
-  ['jobs take a change', '1 ready: set a good, batches 30, sleep 30', second, 'baking'],
+  ['a value makes a program exit with 0', '4 ready piped: set a soon, guard', first, 'failed'],
+  [
+    'a value crashes only the holder of a lock',
+    '3 ready brief: set a solo, guard',
+    first,
+    'failed',
+  ],
+  ['the password changes', '3 ready: rekey 70, sleep 45', 'good-1 good-2 good-4', 'spreading'],
+  [
+    'the values change more often than the bake time',
+    '2 ready brief: churn 90, sleep 90',
+    'good-1 good-26 good-3',
+    expect.stringMatching(/^(spreading ?){4,}$/),
+  ],
+  [
+    'a bad deploy is replaced while it waits',
+    '2 ready brief: deploy soon, sleep 1, set a good',
+    'good-5 good-2 good-3',
+    'checking spreading',
+  ],
+  [
+    'a bad change follows a rotated secret that is still on trial',
+    '3 ready brief: set x good, sleep 5, set a crash, guard',
+    'good-1 good-2 good-4',
+    'spreading failed',
+  ],
+  ['jobs take a change', '1 ready job: set a good, batches 30, sleep 30', second, 'baking'],
   [
     'the coordinator is killed, and the next one is cut off',
     '4 ready: set a good, sleep 5, kill oldest, sleep 20, cut oldest 70',
@@ -106,8 +134,14 @@ test.for([
   ],
   [
     'it kills each process after its wave',
-    '4 ready brief slow node: set a late',
+    '3 ready brief slow node: set a late',
     'late-4 good-2 good-3',
+    'lost',
+  ],
+  [
+    'it crashes Node services that close first',
+    '4 ready node closing: set a soon, sleep 50',
+    'soon-4 good-2 good-3',
     'lost',
   ],
   [
@@ -117,10 +151,10 @@ test.for([
     'failed',
   ],
   [
-    'it follows a rotated secret that is still on trial, which no undo may remove',
-    '3 ready: set x good, sleep 5, set a crash, guard',
+    'it follows a rotated secret that has not had its trial, which no undo may remove',
+    '3 ready: set x good, set a crash, guard',
     'crash-5 good-2 good-4',
-    'baking failed',
+    'failed',
   ],
 ])('a bad change leaves the fleet on the stable values if %s', async ([, text, stored, trials]) => {
   expect(await outcomeOf(text)).toEqual({ running: first, stored, trials })
@@ -138,11 +172,19 @@ test.for([
     await clock.advance(45_000)
     const result = await clock.complete(new Operator(fleet).wait(300_000), 310_000)
     expect(result).toMatchObject({ exitCode })
-    expect(result.durationMs).toBeLessThan(150_000)
+    expect(result.durationMs).toBeLessThan(2 * fleet.setup.rolloutMs)
     await clock.advance(90_000)
     expect(ledger.runs.filter(({ behaviour }) => behaviour === 'crash')).toHaveLength(exitCode)
   }),
 )
+
+test('a new process stays down if the change is halted, and the stable values are compacted', async () => {
+  expect(await outcomeOf('2 ready brief: set a soon, sleep 20, compact, scale 3')).toEqual({
+    running: `${first},down`,
+    stored: 'soon-4 good-2 good-3',
+    trials: 'failed',
+  })
+})
 
 test('a report with a very long name is not invited', () =>
   withFleet(1, { size: 1, features: ['ready', 'brief'] }, async (fleet) => {

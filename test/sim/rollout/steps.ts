@@ -43,6 +43,10 @@ export const steps: Record<string, Step> = {
   ),
   /** For that long, beside the next steps, the leased key keeps changing its value. */
   rotate: step(0, ['seconds'], ({ fleet }, seconds) => fleet.rotate(Number(seconds) * 1000)),
+  /** For that long, beside the next steps, `b` changes more often than the bake time. */
+  churn: step(1, ['seconds'], ({ fleet }, seconds) => fleet.churn(Number(seconds) * 1000)),
+  /** Changes the password. For that long, programs with an older one lack their database. */
+  rekey: step(2, ['seconds'], ({ fleet }, seconds) => fleet.rekey(Number(seconds) * 1000)),
   /** Writes the value that only the later versions accept. */
   prepare: step(1, [], ({ fleet }) => fleet.write({ n: 'next' })),
   sleep: step(0, ['seconds'], ({ fleet }, seconds) => fleet.clock.advance(Number(seconds) * 1000)),
@@ -52,7 +56,7 @@ export const steps: Record<string, Step> = {
   kill: signal('SIGKILL'),
   /** Kills only the program. */
   crash: step(3, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.end('killed', 137)),
-  /** One program completes its job, if it has been ready. */
+  /** One program exits with 0, if it has been ready. */
   finish: step(0, ['pod'], ({ fleet }, which) => fleet.pod(which).program?.finish()),
   /** For that long, beside the next steps, each program completes its job soon after it is ready. */
   batches: step(0, ['seconds'], ({ fleet }, seconds) => {
@@ -103,12 +107,14 @@ export const steps: Record<string, Step> = {
   cut: step(4, ['pod', 'seconds'], ({ fleet }, which, seconds) =>
     fleet.pod(which).cut(Number(seconds) * 1000),
   ),
-  compact: step(3, [], ({ fleet }) => fleet.compact()),
+  compact: step(3, [], ({ fleet }) => fleet.clock.complete(fleet.compact())),
 
   /** Starts `instances --wait`, and goes on. */
   wait: step(4, [], ({ operator }) => operator.startWait(false)),
   /** The same with `--undo-on-reject`. */
   guard: step(3, [], ({ operator }) => operator.startWait(true)),
+  /** Writes `a` as `import --wait` does, and goes on. */
+  deploy: step(4, ['kind'], ({ operator }, kind: Kind) => operator.deploy(kind)),
   retry: step(2, [], ({ operator }) => operator.retry()),
   promote: step(1, [], ({ operator }) => operator.promote()),
 }

@@ -9,8 +9,19 @@ export const keys = ['a', 'b', 'l', 'n', 'x', 'y']
 /**
  * `soon` exits 2 s after it is ready, and `late` much later. After `--min-ready`, `sick` stops serving but
  * keeps running, and `oom` gets its container killed, `run` included. `invalid` fails the schema.
+ * `solo` makes only the holder of the lock exit, after 4 s.
  */
-export const kinds = ['good', 'invalid', 'crash', 'hang', 'soon', 'sick', 'oom', 'late'] as const
+export const kinds = [
+  'good',
+  'invalid',
+  'crash',
+  'hang',
+  'soon',
+  'sick',
+  'oom',
+  'late',
+  'solo',
+] as const
 export type Kind = (typeof kinds)[number]
 
 /** Each value is a kind and a serial number, such as `hang-3`. */
