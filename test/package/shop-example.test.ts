@@ -67,7 +67,7 @@ test('a value that throws in a timer halts its trial', async () => {
   for (const [name, value] of Object.entries(defaults))
     await client.put(`shop/settings/defaults/${name}`, String(value))
   await client.put('shop/secrets/production/signingKey', 'the-key-for-production')
-  const env = `export METASTORE_ENDPOINTS=${server.endpoints[0]} SHOP_ENV=production BAKE_TIME_MS=60000`
+  const env = `export ETCDCTL_ENDPOINTS=${server.endpoints[0]} SHOP_ENV=production BAKE_TIME_MS=60000`
   const start = () => shop.startService(`${env}; exec node --import tsx buggy/main.ts`)
 
   for (const isFirst of [true, false]) {
