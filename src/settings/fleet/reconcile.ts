@@ -103,7 +103,7 @@ function judge(record: RolloutRecord, { members }: Facts): RolloutRecord {
       }
     } else if (lost >= maxLost) {
       const reason =
-        'two instances exited, were killed or lost their connection while trying it; declare a job with --job or job: true'
+        'two processes exited, were killed or lost their connection while trying it; if the program is meant to exit, set --job or job: true'
       stage = { name: 'halted', cause: 'lost', failure: { reason } }
     } else if (members.some((each) => each.health === 'proven' && isAhead(each, record))) {
       stage = { name: 'spreading' }
