@@ -41,7 +41,9 @@ test.each([
 
   // The upgrade replaces the coordinator in one fleet, and the first to try the fix in the other.
   await fleet.client.put('web/mode', 'fixed')
-  await waitFor('the trial', async () => (await fleet.answers()).includes('fixed'))
+  // An instance that is stopped before it is ready would hold the trial until its report expires.
+  const countFixed = async () => (await fleet.answers()).filter((each) => each === 'fixed').length
+  await waitFor('the second wave', async () => (await countFixed()) >= 2, 60_000)
   await fleet.client.put('web/mode', 'newest')
   await fleet.start(released.includes(0) ? 0 : 3)
   await expectWaits(0, 'current', 'newest')
