@@ -28,17 +28,21 @@ function checkArrival(ledger: Ledger, { atMs, revision, id }: Change): void {
     ledger.violate('progress, later changes hold up a good one', `"${id}" at ${seconds(atMs)}`)
 }
 
-/** Once the stable values are stored again, nobody else gets the change. */
+/** Once the stable values are stored again and the fleet can read them, nobody else gets the change. */
 function checkUndo(ledger: Ledger, { atMs, id }: Change): void {
   const [{ stable, trial } = {}] = ledger.decisionsIn(atMs, atMs)
   if (!trial || stable.id !== id || trial.change.id === id) return
+  const outages = ledger
+    .disturbancesIn(atMs, atMs + newsMs)
+    .filter(({ kind }) => kind === 'network')
+  const knownMs = Math.max(atMs, ...outages.map(({ toMs }) => toMs)) + newsMs
   const late = ledger.runs.find(
     (run) =>
       run.id === trial.change.id &&
-      run.startMs > atMs + newsMs &&
+      run.startMs > knownMs &&
       ledger.storedIn(atMs, run.startMs).every((each) => each.id === id || each.atMs < atMs) &&
       ledger.decisionsIn(atMs, run.startMs).every((each) => each.stable.id === id) &&
-      trial.admitted.get(run.life) > atMs + newsMs,
+      trial.admitted.get(run.life) > knownMs,
   )
   if (late) ledger.violate('progress, an undone change spreads', describe(late))
 }
