@@ -31,6 +31,11 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'duplicate-key': 'A transaction branch modifies the same key more than once.',
   'future-revision':
     'The requested revision is greater than the current revision, or the time is in the future.',
+  'invalid-user-change':
+    'The name, login, access or ownership of a user is malformed or conflicts with its roles.',
+  'team-not-trusted':
+    "The access is outside the prefix whose owner set the user's login. Use another user, or `--trust-team`.",
+  'owner-limit': 'An owner would exceed a limit on the users, permissions or rules of its team.',
   'invalid-rule': 'The prefix, schema or quota of a rule is malformed or exceeds a limit.',
   'prefix-queue-full':
     'Too many writes wait for the write rate or the schema check of a prefix. Nothing was changed, so it is safe to retry.',

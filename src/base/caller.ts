@@ -13,6 +13,8 @@ export interface Caller {
   readonly refresh?: (() => Caller) | undefined
   /** The user was identified by a client certificate, which outlives a password change. */
   readonly byCertificate?: boolean | undefined
+  /** The prefix whose shares the user counts against, if an owner has set its login. */
+  readonly team?: string | undefined
   /** Bypasses authorization. Set for members and the embedding program. */
   readonly bypassesAuth?: boolean | undefined
   /** Can also modify topic metadata; see `domain/keys/reserved-keys.ts`. */
@@ -36,6 +38,7 @@ export const anonymous: Caller = {
   authRevision: undefined,
   refresh: undefined,
   byCertificate: undefined,
+  team: undefined,
   bypassesAuth: undefined,
   keepsTopics: undefined,
   bypassesQuota: undefined,

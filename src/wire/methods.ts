@@ -228,6 +228,10 @@ const table: MethodTable = {
     GetSchema: read('by-keys', ['metastore/rules/schema']),
     Change: write('root', ['metastore/rules/change']),
   },
+  'metastore.v1.Users': {
+    Change: write('users', ['metastore/users/change']),
+    List: read('users', ['metastore/users/list']),
+  },
   'metastore.v1.Topics': {
     RegisterBroker: write('root', ['metastore/brokers/register'], { cost: 'waits' }),
     UnregisterBroker: write('root', ['metastore/brokers/unregister'], { cost: 'waits' }),

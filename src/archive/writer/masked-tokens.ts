@@ -12,9 +12,12 @@ const grantTokenTag = (15 << 3) | 2
 export function maskToken(entry: ArchivedEntry): ArchivedEntry {
   if (!isLogin(entry.data)) return entry
   const command = Command.decode(Buffer.from(entry.data))
-  const { user = '', tokenPrefix: secret = '' } = command.grantToken ?? {}
+  const { user = '', tokenPrefix: secret = '', notAfterMs } = command.grantToken ?? {}
   const tokenPrefix = createHash('sha256').update(secret).digest('hex').slice(0, 16)
-  return { ...entry, data: Command.encode({ ...command, grantToken: { user, tokenPrefix } }) }
+  return {
+    ...entry,
+    data: Command.encode({ ...command, grantToken: { user, tokenPrefix, notAfterMs } }),
+  }
 }
 
 /** Much cheaper than decoding every command. */

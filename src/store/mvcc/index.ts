@@ -1,6 +1,7 @@
 export { restoreApplyState } from './apply-state.js'
 export type { AuthContents, AuthListener, AuthTable } from './auth/auth-table.js'
 export { decodeAccess, encodeAccess, withRemovedNames } from './auth/kept-access.js'
+export { hasOwnerFields } from './auth/owners.js'
 export { wasUserRemoved } from './auth/removed-users.js'
 export { permissionsForRange, type RequiredPermission } from './auth/required-permissions.js'
 export { AuthorizedReads, type ReadMethod } from './authorized-reads.js'
@@ -40,6 +41,7 @@ export {
   downgradeTarget,
   firstVersion,
   namedGrantsVersion,
+  ownersVersion,
   quotaBypassVersion,
   type Release,
   userPrefixVersion,

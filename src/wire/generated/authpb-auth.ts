@@ -50,11 +50,116 @@ function writeUserAddOptions(message: UserAddOptions, writer: Writer): void {
   if (message.noPassword) writer.bool(8, message.noPassword)
 }
 
+export interface Claim {
+  name: string
+  value: string
+}
+
+export const Claim: MessageCodec<Claim> = {
+  name: 'authpb.Claim',
+  create: (init = {}) => ({
+    name: init.name ?? '',
+    value: init.value ?? '',
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeClaim(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readClaim(new Reader(bytes)),
+  read: readClaim,
+  write: writeClaim,
+}
+
+function readClaim(reader: Reader): Claim {
+  let name = ''
+  let value = ''
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        name = reader.string()
+        break
+      case 18:
+        value = reader.string()
+        break
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    name,
+    value,
+  }
+}
+
+function writeClaim(message: Claim, writer: Writer): void {
+  if (message.value !== '') writer.string(18, message.value)
+  if (message.name !== '') writer.string(10, message.name)
+}
+
+export interface TokenBinding {
+  issuer: string
+  claims: readonly Claim[]
+}
+
+export const TokenBinding: MessageCodec<TokenBinding> = {
+  name: 'authpb.TokenBinding',
+  create: (init = {}) => ({
+    issuer: init.issuer ?? '',
+    claims: init.claims ?? [],
+  }),
+  encode: (message) => {
+    const writer = messageWriter.begin()
+    writeTokenBinding(message, writer)
+    return writer.finish()
+  },
+  decode: (bytes) => readTokenBinding(new Reader(bytes)),
+  read: readTokenBinding,
+  write: writeTokenBinding,
+}
+
+function readTokenBinding(reader: Reader): TokenBinding {
+  let issuer = ''
+  const claims: Claim[] = []
+  while (reader.more()) {
+    const tag = reader.tag()
+    switch (tag) {
+      case 10:
+        issuer = reader.string()
+        break
+      case 18: {
+        const outer = reader.enter()
+        claims.push(readClaim(reader))
+        reader.leave(outer)
+        break
+      }
+      default:
+        reader.skip(tag)
+    }
+  }
+  return {
+    issuer,
+    claims,
+  }
+}
+
+function writeTokenBinding(message: TokenBinding, writer: Writer): void {
+  for (let index = message.claims.length - 1; index >= 0; index--) {
+    const mark = writer.mark()
+    writeClaim(message.claims[index] as Claim, writer)
+    writer.message(18, mark)
+  }
+  if (message.issuer !== '') writer.string(10, message.issuer)
+}
+
 export interface User {
   name: Buffer
   password: Buffer
   roles: readonly string[]
   options: UserAddOptions | undefined
+  binding: TokenBinding | undefined
+  ownerPrefix: string | undefined
 }
 
 export const User: MessageCodec<User> = {
@@ -64,6 +169,8 @@ export const User: MessageCodec<User> = {
     password: init.password ?? emptyBuffer,
     roles: init.roles ?? [],
     options: init.options,
+    binding: init.binding,
+    ownerPrefix: init.ownerPrefix,
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -80,6 +187,8 @@ function readUser(reader: Reader): User {
   let password = emptyBuffer
   const roles: string[] = []
   let options: UserAddOptions | undefined
+  let binding: TokenBinding | undefined
+  let ownerPrefix: string | undefined
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -99,6 +208,16 @@ function readUser(reader: Reader): User {
         reader.leave(outer)
         break
       }
+      case 8002: {
+        const outer = reader.enter()
+        reader.once(binding)
+        binding = readTokenBinding(reader)
+        reader.leave(outer)
+        break
+      }
+      case 8010:
+        ownerPrefix = reader.string()
+        break
       default:
         reader.skip(tag)
     }
@@ -108,10 +227,18 @@ function readUser(reader: Reader): User {
     password,
     roles,
     options,
+    binding,
+    ownerPrefix,
   }
 }
 
 function writeUser(message: User, writer: Writer): void {
+  if (message.ownerPrefix !== undefined) writer.string(8010, message.ownerPrefix)
+  if (message.binding !== undefined) {
+    const mark = writer.mark()
+    writeTokenBinding(message.binding, writer)
+    writer.message(8002, mark)
+  }
   if (message.options !== undefined) {
     const mark = writer.mark()
     writeUserAddOptions(message.options, writer)
@@ -183,6 +310,7 @@ function writePermission(message: Permission, writer: Writer): void {
 export interface Role {
   name: Buffer
   keyPermission: readonly Permission[]
+  ownedPrefixes: readonly string[]
 }
 
 export const Role: MessageCodec<Role> = {
@@ -190,6 +318,7 @@ export const Role: MessageCodec<Role> = {
   create: (init = {}) => ({
     name: init.name ?? emptyBuffer,
     keyPermission: init.keyPermission ?? [],
+    ownedPrefixes: init.ownedPrefixes ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -204,6 +333,7 @@ export const Role: MessageCodec<Role> = {
 function readRole(reader: Reader): Role {
   let name = emptyBuffer
   const keyPermission: Permission[] = []
+  const ownedPrefixes: string[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -216,6 +346,9 @@ function readRole(reader: Reader): Role {
         reader.leave(outer)
         break
       }
+      case 8002:
+        ownedPrefixes.push(reader.string())
+        break
       default:
         reader.skip(tag)
     }
@@ -223,10 +356,14 @@ function readRole(reader: Reader): Role {
   return {
     name,
     keyPermission,
+    ownedPrefixes,
   }
 }
 
 function writeRole(message: Role, writer: Writer): void {
+  for (let index = message.ownedPrefixes.length - 1; index >= 0; index--) {
+    writer.string(8002, message.ownedPrefixes[index] as string)
+  }
   for (let index = message.keyPermission.length - 1; index >= 0; index--) {
     const mark = writer.mark()
     writePermission(message.keyPermission[index] as Permission, writer)

@@ -1,4 +1,5 @@
 import type { Caller } from '../../../base/caller.js'
+import { toByteString } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import {
   type AuthRoleGrantPermissionRequest,
@@ -11,6 +12,7 @@ import {
   type Permission,
   PermissionType,
   Role,
+  type TokenBinding,
   User,
   UserAddOptions,
 } from '../../../wire/index.js'
@@ -22,6 +24,7 @@ import { Rejection } from '../rejection.js'
 import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
+import { isInside, Ownerships, withValidOwnerships } from './ownership.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
 import type { LeasePermission, RequiredPermission } from './required-permissions.js'
 
@@ -78,6 +81,8 @@ export class AuthTable {
   readonly #roles = new Map<string, Role>()
   /** Computed lazily and cleared when permissions change. Its key sets are never modified. */
   readonly #permissionCache = new Map<string, UserPermissions>()
+  /** Cached like the permissions. */
+  #cachedOwnerships: Ownerships | undefined
   #enabled = false
   #revision = 1
   #listener: AuthListener | undefined
@@ -107,6 +112,35 @@ export class AuthTable {
 
   user(name: string): User | undefined {
     return this.#users.get(name)
+  }
+
+  role(name: string): Role | undefined {
+    return this.#roles.get(name)
+  }
+
+  /** The prefixes that the user owns, as sorted text. */
+  ownedBy(user: string): readonly string[] {
+    return this.#ownerships.of(user)
+  }
+
+  /** The outermost owned prefix that contains a name or key. A string is text, not a `ByteString`. */
+  teamOf(nameOrKey: string | Uint8Array): string | undefined {
+    return this.#ownerships.teamOf(nameOrKey)
+  }
+
+  /** The team whose shares a user counts against. Undefined unless an owner has set its login. */
+  teamOfUser(name: string): string | undefined {
+    const ownerPrefix = this.#users.get(name)?.ownerPrefix
+    return ownerPrefix === undefined ? undefined : (this.teamOf(name) ?? ownerPrefix)
+  }
+
+  bindingOf(user: string): TokenBinding | undefined {
+    return this.#users.get(user)?.binding
+  }
+
+  get #ownerships(): Ownerships {
+    this.#cachedOwnerships ??= new Ownerships(this.#users, this.#roles)
+    return this.#cachedOwnerships
   }
 
   /** An immutable snapshot of the table. */
@@ -216,8 +250,8 @@ export class AuthTable {
   }
 
   #deniesReversed(user: string | undefined, required: RequiredPermission): boolean {
-    if (typeof required === 'string' || !isReversed(required.keys) || user === undefined)
-      return false
+    if (typeof required === 'string' || 'ownerOf' in required) return false
+    if (!isReversed(required.keys) || user === undefined) return false
     const granted = this.#userPermissions(user)
     if (granted === undefined || granted.isRoot) return false
     const tree =
@@ -253,6 +287,11 @@ export class AuthTable {
     const granted = this.#userPermissions(user)
     if (granted?.isRoot === true) return
     if (granted === undefined || required === 'root') throw new Rejection('permission-denied')
+    if ('ownerOf' in required) {
+      const owned = this.ownedBy(user).map((prefix) => toByteString(Buffer.from(prefix)))
+      if (isInside(required.ownerOf, owned, required.strictly)) return
+      throw new Rejection('permission-denied')
+    }
     const allowed = required.access === 'read' ? granted.readable : granted.writable
     if (!allowed.covers(required.keys)) throw new Rejection('permission-denied')
   }
@@ -457,7 +496,8 @@ export class AuthTable {
     stage.set(userRow(name), User.encode(user))
   }
 
-  #setRole(stage: Stage, role: Role): void {
+  #setRole(stage: Stage, changed: Role): void {
+    const role = withValidOwnerships(changed)
     const name = role.name.toString()
     this.#roles.set(name, role)
     stage.set(roleRow(name), Role.encode(role))
@@ -480,6 +520,7 @@ export class AuthTable {
 
   #forgetPermissions(): void {
     this.#permissionCache.clear()
+    this.#cachedOwnerships = undefined
     this.#attachedKeys().forgetKeySets()
   }
 }

@@ -1,3 +1,4 @@
+import type { ByteString } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import type {
   Compare,
@@ -9,9 +10,16 @@ import type {
 } from '../../../wire/index.js'
 import { type KeyRange, keysOf } from '../key-set.js'
 
-/** A required permission: any authenticated user, the root role, or access to a key range. */
+/** A required permission: any authenticated user, the root role, access to a key range, or ownership. */
 export type RequiredPermission =
-  'user' | 'root' | { readonly access: 'read' | 'write'; readonly keys: KeyRange }
+  'user' | 'root' | { readonly access: 'read' | 'write'; readonly keys: KeyRange } | OwnerPermission
+
+/** Ownership of a prefix that contains `ownerOf`. The root role also satisfies it. */
+export interface OwnerPermission {
+  readonly ownerOf: ByteString
+  /** Owning exactly `ownerOf` is not enough. */
+  readonly strictly: boolean
+}
 
 /** Access to every key attached to the lease. */
 export interface LeasePermission {
