@@ -11,6 +11,8 @@ export interface Caller {
   readonly authRevision?: number | undefined
   /** Revalidates the token after users or roles have changed. */
   readonly refresh?: (() => Caller) | undefined
+  /** When the session expires, in Unix milliseconds. Unlike a token's own expiry, this also ends its streams. */
+  readonly notAfterMs?: number | undefined
   /** The user was identified by a client certificate, which outlives a password change. */
   readonly byCertificate?: boolean | undefined
   /** The prefix whose shares the user counts against, if an owner has set its login. */
@@ -37,6 +39,7 @@ export const anonymous: Caller = {
   user: undefined,
   authRevision: undefined,
   refresh: undefined,
+  notAfterMs: undefined,
   byCertificate: undefined,
   team: undefined,
   bypassesAuth: undefined,

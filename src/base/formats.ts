@@ -80,6 +80,8 @@ const storedFormats = {
    * `keep_bytes` and `keep_writes_per_second`. Such an entry requires 0.12.0. Without them, it applies as in 0.11.0.
    */
   chargedEntry: { name: 'charged entry', introducedIn: { 1: '0.12.0' } },
+  /** The optional field `not_after_ms` in a login's entry, which then requires 0.12.0. Without it, only the idle timeout applies. */
+  sessionExpiry: { name: 'session expiry', introducedIn: { 1: '0.12.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   /** The optional fields `changed_nothing` and `original_checksum` in an archived command. Without them, it is the whole entry. */

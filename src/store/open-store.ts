@@ -324,6 +324,7 @@ function connect(
     certificatesLogIn: options.certificatesLogIn ?? false,
     tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,
+    dateMs: () => options.wallClocks.ownMs(),
     onPermissionsChanged: () => hub.permissionsChanged(),
     checkEnable: options.checkAuthEnable,
   })

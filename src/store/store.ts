@@ -155,9 +155,11 @@ export interface Auth {
   identify(credentials: () => Credentials): Caller
   /**
    * Like {@link identify}, for a stream. If the token is valid now, the caller outlives it, until the
-   * user is deleted or its password changes.
+   * user is deleted, its login changes or `Caller.notAfterMs` passes.
    */
   identifyStream(credentials: () => Credentials): Caller
+  /** The time until `Caller.notAfterMs` by this member's date. Infinity if the session has none. */
+  sessionLeftMs(caller: Caller): number
   /**
    * If the caller's token was issued after the last entry that this member applied, returns a promise that resolves when the
    * member has caught up, or has failed to within the timeout of a linearizable read. Identify the caller again then.

@@ -12,6 +12,7 @@ import type { RangeRequest } from '../../wire/index.js'
 import { type MethodRow, methodRows } from '../../wire/methods.js'
 import { openCallLimits } from './open-calls.js'
 import { identity, methodPermissions } from './permissions.js'
+import { sessionEnd } from './session-end.js'
 
 export interface MemberInterceptorsOptions {
   readonly store: Store
@@ -31,6 +32,7 @@ export function memberInterceptors(
     dataRequirement(store),
     identity(store),
     openCallLimits(store.auth, budget),
+    sessionEnd(store.auth, options.clock),
     learnerLimits(store),
     new LeaderRequirement(options).interceptor,
     methodPermissions(store),

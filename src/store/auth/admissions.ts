@@ -2,7 +2,7 @@
 import { anonymous, type Caller } from '../../base/caller.js'
 import { crc32 } from '../../base/encoding/crc32.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import type { Admission } from '../../wire/index.js'
+import { type Admission, TokenBinding } from '../../wire/index.js'
 import type { AuthTable, RequiredPermission } from '../mvcc/index.js'
 
 /** See `Auth.admissionOf`. */
@@ -38,7 +38,8 @@ function isNewer(table: AuthTable, { authRevision, authEnabled }: Admission): bo
     : table.revision > authRevision
 }
 
+/** A binding takes the place of a password. */
 function passwordChecksum(table: AuthTable, name: string): number | undefined {
   const user = table.user(name)
-  return user && crc32(user.password)
+  return user && crc32(user.binding ? TokenBinding.encode(user.binding) : user.password)
 }

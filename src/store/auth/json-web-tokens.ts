@@ -32,6 +32,8 @@ export interface Claims {
   readonly user: string
   /** The auth revision at issue time. The next change to users or roles invalidates the token. */
   readonly authRevision: number
+  /** See `Caller.notAfterMs`. The claim `not_after_ms` is metastore's own. */
+  readonly notAfterMs?: number | undefined
 }
 
 interface Checked {
@@ -105,11 +107,12 @@ export class JsonWebTokens {
   }
 
   /** @throws MetastoreError `no-signing-key` */
-  make({ user, authRevision }: Claims): string {
+  make({ user, authRevision, notAfterMs }: Claims): string {
     if (this.#signingKey === undefined) throw new MetastoreError('no-signing-key')
-    const exp = Math.floor((this.#dateMs() + this.#ttlMs) / 1000)
+    const exp = Math.floor(Math.min(this.#dateMs() + this.#ttlMs, notAfterMs ?? Infinity) / 1000)
+    const payload = { exp, revision: authRevision, username: user, not_after_ms: notAfterMs }
     const header = encode({ alg: this.#name, typ: 'JWT' })
-    const signed = `${header}.${encode({ exp, revision: authRevision, username: user })}`
+    const signed = `${header}.${encode(payload)}`
     return `${signed}.${this.#sign(signed, this.#signingKey).toString('base64url')}`
   }
 
@@ -210,7 +213,9 @@ function readPayload(payload: Record<string, unknown>): Checked | undefined {
   const { username: user, revision, nbf = 0, exp = Number.POSITIVE_INFINITY } = payload
   if (typeof user !== 'string' || !Number.isSafeInteger(revision)) return undefined
   if (typeof nbf !== 'number' || typeof exp !== 'number') return undefined
-  const claims = { user, authRevision: revision as number }
+  const { not_after_ms: notAfterMs } = payload
+  if (notAfterMs !== undefined && typeof notAfterMs !== 'number') return undefined
+  const claims = { user, authRevision: revision as number, notAfterMs }
   return { claims, fromSeconds: nbf, untilSeconds: exp }
 }
 

@@ -1,7 +1,12 @@
 import type { MetastoreError } from '../../base/errors/errors.js'
 import type { Command } from '../../wire/index.js'
 import { type MemberVersions, makeRequire } from '../membership/members.js'
-import { chargesVersion, exactFormatsVersion, expandingSchemaVersion } from '../mvcc/release.js'
+import {
+  chargesVersion,
+  exactFormatsVersion,
+  expandingSchemaVersion,
+  ownersVersion,
+} from '../mvcc/release.js'
 import { keepsLimit } from '../mvcc/rules/change-rule.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type ApplyCost, flagLimits } from './apply-cost.js'
@@ -30,6 +35,8 @@ export function checkProposal(
   flagReservedPrefix(parts.state.keyValues, command)
   flagLeaseUser(parts, command)
   flagLimits(parts.versions, command, cost)
+  // An earlier release would keep the session alive.
+  if (command.grantToken?.notAfterMs !== undefined) makeRequire(command, ownersVersion)
   const ruleChange = command.changeRule?.request
   if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)
   if (ruleChange?.setSchema?.expands) makeRequire(command, expandingSchemaVersion)

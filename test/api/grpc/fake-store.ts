@@ -83,6 +83,7 @@ export class FakeStore implements Store {
   readonly auth: Store['auth'] = {
     identify: () => anonymous,
     identifyStream: () => anonymous,
+    sessionLeftMs: () => Number.POSITIVE_INFINITY,
     catchUp: () => undefined,
     untilCurrent: async () => {},
     require: () => {},

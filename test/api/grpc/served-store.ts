@@ -23,7 +23,11 @@ export interface ServeStoreOptions {
   readonly engine?: ReplaceableEngine
   /** Defaults to the system clock. */
   readonly clock?: Clock
+  /** The interceptors' clock. Defaults to the system clock. */
+  readonly hostClock?: Clock
   readonly budget?: MemoryBudget
+  /** Overrides for the store's other options. */
+  readonly changes?: Partial<Omit<OpenStoreOptions, 'node'>>
   /** Overrides for the default node, a single volatile leader. */
   readonly node?: Partial<OpenStoreOptions['node']>
 }
@@ -38,10 +42,11 @@ export async function serveStore(options: ServeStoreOptions): Promise<ServedStor
       clock,
       budget,
       electionTimeoutMs,
+      ...options.changes,
     },
     options.node,
   )
-  const host = makeHost(options.host, unbound(store))
+  const host = makeHost(options.host, unbound(store), options.hostClock)
   const endpoint = `127.0.0.1:${await host.bind('127.0.0.1', 0)}`
   const client = new RawClient(endpoint)
   return {
@@ -56,13 +61,13 @@ export async function serveStore(options: ServeStoreOptions): Promise<ServedStor
   }
 }
 
-function makeHost(kind: HostKind, store: Bound<Store>): Host {
+function makeHost(kind: HostKind, store: Bound<Store>, clock: Clock = systemClock): Host {
   const options = {
     ...memberServices({
       store,
       budget: store.budget,
       versions: { api: '3.7.1', storage: '3.7.0' },
-      clock: systemClock,
+      clock,
       electionTimeoutMs,
     }),
     errorToStatus: errorMapping(silentLogger),

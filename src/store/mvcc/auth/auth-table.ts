@@ -68,7 +68,7 @@ export interface AuthListener {
   userChanged(name: string): void
   /** Authentication was disabled, or all users and roles were replaced. */
   allChanged(): void
-  tokenGranted(token: string, user: string): void
+  tokenGranted(token: string, user: string, notAfterMs?: number): void
   /** Any user may have lost permissions. */
   permissionsChanged(): void
 }
@@ -340,10 +340,10 @@ export class AuthTable {
   }
 
   /** Makes the token valid on every member. @throws Rejection `auth-not-enabled`, `login-failed` */
-  grantToken(user: string, token: string): void {
+  grantToken(user: string, token: string, notAfterMs?: number): void {
     if (!this.#enabled) throw new Rejection('auth-not-enabled')
     if (!this.#users.has(user)) throw new Rejection('login-failed')
-    this.#listener?.tokenGranted(token, user)
+    this.#listener?.tokenGranted(token, user, notAfterMs)
   }
 
   #rangesOf(user: string, access: 'read' | 'write'): KeyRange[] {

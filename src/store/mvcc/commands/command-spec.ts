@@ -97,7 +97,7 @@ export interface CommandContext {
     hasRole(user: string, role: string): boolean
     change(stage: Stage, request: ChangeAuth): void
     overwrite(stage: Stage, access: Access): string[]
-    grantToken(user: string, token: string): void
+    grantToken(user: string, token: string, notAfterMs?: number): void
   }
   readonly rules: {
     readonly all: readonly Rule[]

@@ -248,10 +248,10 @@ export function applyChangeAuth(context: CommandContext, request: ChangeAuth): C
 
 export function applyGrantToken(
   context: CommandContext,
-  { user, tokenPrefix }: GrantToken,
+  { user, tokenPrefix, notAfterMs }: GrantToken,
 ): CommandResult {
   const token = `${tokenPrefix}.${context.index}`
-  context.auth.grantToken(user, token)
+  context.auth.grantToken(user, token, notAfterMs)
   return { response: GrantTokenResponse.create({ header: header(context), token }) }
 }
 

@@ -1,0 +1,41 @@
+import { MetastoreError } from '../../base/errors/errors.js'
+import type { Clock, Timer } from '../../base/time/clock.js'
+import type { CallContext } from '../../net/rpc/call-context.js'
+import type { Interceptor } from '../../net/rpc/interceptor.js'
+import type { Auth } from '../../store/store.js'
+import { methodRows } from '../../wire/methods.js'
+
+/** A timer does not notice a suspended machine or a corrected date. */
+const maxWaitMs = 60_000
+
+/**
+ * Aborts a session's streams and waiting calls when it expires. Must follow `identity`.
+ * A write that has begun is never aborted, because clients resend a request after this error.
+ */
+export function sessionEnd(auth: Pick<Auth, 'sessionLeftMs'>, clock: Clock): Interceptor {
+  const requireSession = ({ caller }: CallContext): void => {
+    if (auth.sessionLeftMs(caller) <= 0) throw new MetastoreError('invalid-auth-token')
+  }
+  const abortAtExpiry = (context: CallContext): void => {
+    const { caller, signal } = context
+    // An aborted call's status may have been sent, and then no listener would cancel the timer.
+    if (caller.notAfterMs === undefined || signal.aborted) return
+    requireSession(context)
+    let timer: Timer | undefined
+    const check = (): void => {
+      const leftMs = auth.sessionLeftMs(caller)
+      if (leftMs > 0) timer = clock.schedule(Math.min(leftMs, maxWaitMs), check)
+      else context.abort(new MetastoreError('invalid-auth-token'))
+    }
+    context.onEnd(() => timer?.cancel())
+    check()
+  }
+  return ({ path, kind }) => {
+    const { effect, cost } = methodRows.get(path) ?? {}
+    if (effect !== 'write') {
+      return kind !== 'unary' || cost === 'waits' ? { onCall: abortAtExpiry } : undefined
+    }
+    // A write that streams its results is identified before its only request, which can come late.
+    return kind === 'unary' ? undefined : { onRequest: (_, context) => requireSession(context) }
+  }
+}
