@@ -102,6 +102,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
     'The partition lost data that no other replica can restore: see `metastore topic accept-loss --help`.',
   'partition-failed': 'A broker could not start its replica of the partition.',
   'partition-not-lost': 'AcceptDataLoss names a partition that is intact or can still be rebuilt.',
+  'password-not-renewed':
+    'The `detail` of a temporary `login-failed`: a password file or function has worked before.',
   'peer-url-exists': 'Another member already uses one of the peer URLs.',
   'permission-denied': "The user's roles do not permit this operation or key range.",
   'permission-not-given': 'A request to grant a permission does not include the permission.',

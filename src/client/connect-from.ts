@@ -10,7 +10,12 @@ import { checkOptions } from './values.js'
 /** The options of `connect` without `tls`. They take precedence over the variables. */
 export type ConnectFromOptions = Omit<ConnectOptions, 'tls'>
 
-const withoutLogin = { ETCDCTL_USER: '', ETCDCTL_PASSWORD: '', ETCDCTL_AUTH_JWT_TOKEN: '' }
+const withoutLogin = {
+  ETCDCTL_USER: '',
+  ETCDCTL_PASSWORD: '',
+  ETCDCTL_PASSWORD_FILE: '',
+  ETCDCTL_AUTH_JWT_TOKEN: '',
+}
 
 /**
  * Like `connect`, with the endpoints and credentials that the command line would use. Each new

@@ -5,6 +5,7 @@ import { parseSocketUrl, type SocketUrl, serverNameOf } from '../base/network/so
 import { systemClock } from '../base/time/clock.js'
 import type { Login } from './transport/channel.js'
 import { commonNameOf } from './transport/error-context.js'
+import { PasswordSource } from './transport/password-source.js'
 import { RemoteStore, type RemoteStoreOptions } from './transport/remote-store.js'
 import type { ServerAddress } from './transport/server-connection.js'
 import { type ClientTlsOptions, TlsSource } from './transport/tls-source.js'
@@ -23,7 +24,12 @@ export interface ConnectOptions {
    * common name, if any.
    */
   readonly user?: string
-  readonly password?: string
+  /**
+   * A function is called at each login, and has 10 s to return the current password or token. Once
+   * it has worked, watches, leases and consumers outlast a failed login, and other calls fail with
+   * a temporary `login-failed`.
+   */
+  readonly password?: string | (() => string | Promise<string>)
   /** TLS settings. By default, `https://` endpoints are verified against Node's trusted CAs. */
   readonly tls?: ClientTlsOptions
 }
@@ -78,11 +84,19 @@ export function remoteStoreOptions(
   if ((user === undefined) !== (password === undefined)) {
     throw configurationError('user and password must be set together')
   }
+  if (!['undefined', 'string', 'function'].includes(typeof password)) {
+    throw configurationError('password must be a string, or a function that returns one')
+  }
   const { fallback, token } = options[extraCredentials] ?? {}
   const login =
     user === undefined || password === undefined
       ? undefined
-      : { user, password, ...(fallback && { fallback }) }
+      : {
+          user,
+          password:
+            typeof password === 'string' ? password : new PasswordSource(password, systemClock),
+          ...(fallback && { fallback }),
+        }
   return {
     endpoints: names,
     optionsFor: (endpoint) => remoteStoreOptions(endpoint, { ...options, tls }),

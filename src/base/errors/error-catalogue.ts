@@ -205,6 +205,7 @@ export const errorCatalogue = {
   unreachable: row('Unavailable', 'no server can be reached'),
   'tls-failed': row('Unavailable', 'the TLS handshake failed'),
   'connection-lost': row('Unavailable', 'the connection to the server was lost'),
+  'password-not-renewed': row('Unauthenticated', 'the password or token has not been renewed'),
   'client-closed': row('Canceled', 'the client is closed'),
   'internal-error': row('Internal', 'internal error in the server or a proxy'),
   'server-failed': row('Unknown', 'unrecognized server error'),

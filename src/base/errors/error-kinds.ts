@@ -39,6 +39,7 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'too-many-requests': 'temporary',
   'schema-conflict': 'temporary',
   'prefix-queue-full': 'temporary',
+  'password-not-renewed': 'temporary',
   'user-name-empty': 'credentials',
   'auth-revision-old': 'credentials',
   'invalid-auth-token': 'credentials',

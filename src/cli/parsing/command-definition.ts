@@ -94,6 +94,7 @@ export function connectionFlags<Prefix extends '' | 'from-' | 'to-'>(
     flag(`--${prefix}key <path>`, 'Private key (PEM) of the client certificate'),
     flag(`--${prefix}user <name:password>`, 'Credentials, if authentication is enabled'),
     flag(`--${prefix}password <password>`, `Password, if --${prefix}user has only a name`),
+    flag(`--${prefix}password-file <path>`, 'File with the password or token, read at each login'),
   ]
   for (const option of flags) option.helpGroup(heading)
   return flags

@@ -3,6 +3,7 @@ import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, type MetastoreError } from '../../base/errors/errors.js'
 import { extraCredentials, type StoreOptions } from '../connect-store.js'
 import { TlsSource } from '../transport/tls-source.js'
+import { openPasswordFile } from './password-file.js'
 
 const pemFlags = ['cacert', 'cert', 'key'] as const
 
@@ -24,6 +25,7 @@ type ClientFlagName =
   | (typeof pemFlags)[number]
   | 'user'
   | 'password'
+  | 'password-file'
   | 'auth-jwt-token'
   | 'command-timeout'
   | 'dial-timeout'
@@ -127,10 +129,32 @@ export class ConnectionSettings<Own extends string = never> {
   /** Whether the user is only a name, and no password is given. */
   lacksPassword(prefix: Side): boolean {
     const user = this.get(`${prefix}user`)
-    return !!user && !user.includes(':') && this.get(`${prefix}password`) === undefined
+    const password = this.get(`${prefix}password`) ?? this.get(`${prefix}password-file`)
+    return !!user && !user.includes(':') && password === undefined
+  }
+
+  /** Returns undefined without a password file, or if other flags override its variable. */
+  #credentialsFromFile(prefix: Side): StoreOptions | undefined {
+    const file = `${prefix}password-file` as const
+    const password = `${prefix}password` as const
+    const path = this.get(file)
+    if (path === undefined) return undefined
+    const user = this.get(`${prefix}user`)
+    const isUserComplete = this.has(`${prefix}user`) && (!user || user.includes(':'))
+    if (!this.has(file) && (this.has(password) || isUserComplete)) return undefined
+    const setting = this.#originOf(file)
+    if (this.has(file) ? this.has(password) : this.get(password) !== undefined) {
+      throw configurationError(`${setting} cannot be combined with ${this.#originOf(password)}`)
+    }
+    if (!user) {
+      throw configurationError(`${setting} needs ${this.#nameOf(`${prefix}user`)}, to log in as`)
+    }
+    return { user, password: openPasswordFile(path, setting) }
   }
 
   #credentials(prefix: Side): StoreOptions {
+    const fromFile = this.#credentialsFromFile(prefix)
+    if (fromFile !== undefined) return fromFile
     if (this.lacksPassword(prefix)) {
       const flags = this.#flagOf
         ? `pass --${prefix}user NAME:PASSWORD or --${prefix}password, or `
@@ -181,8 +205,12 @@ export class ConnectionSettings<Own extends string = never> {
     return this.#flagOf ? `--${name}` : variableOf(name)
   }
 
+  #originOf(name: Own | ConnectionFlag): string {
+    return this.has(name) ? `--${name}` : variableOf(name)
+  }
+
   #invalid(name: Own | ConnectionFlag, expected: string): MetastoreError {
-    const origin = this.has(name) ? `--${name}` : variableOf(name)
+    const origin = this.#originOf(name)
     return configurationError(`${origin}: must be ${expected}, not ${quote(this.get(name) ?? '')}`)
   }
 }

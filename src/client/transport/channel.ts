@@ -12,6 +12,7 @@ import { Dialer, type DialerOptions } from './dialer.js'
 import { lacksCredentials, withDenialContext } from './error-context.js'
 import { loadGrpc } from './load-grpc.js'
 import { responseOf, type StartCall } from './open-call.js'
+import type { PasswordSource } from './password-source.js'
 import type { RpcOptions } from './rpc.js'
 import type { ServerConnection } from './server-connection.js'
 
@@ -28,7 +29,7 @@ const backoff = { firstMs: 20, maxMs: 1000 }
 
 export interface Login {
   readonly user: string
-  readonly password: string
+  readonly password: string | PasswordSource
   /** Used instead if the server rejects these credentials. */
   readonly fallback?: Login
 }
@@ -194,8 +195,11 @@ export class Channel {
   }
 
   async #logIn(connection: ServerConnection, login: Login): Promise<Link> {
+    const { user, password } = login
+    const send = (text: string): Promise<Link> =>
+      logIn(connection, { name: user, password: text }, this.#options.authenticateElsewhere)
     try {
-      const link = await logIn(connection, login, this.#options.authenticateElsewhere)
+      const link = await (typeof password === 'string' ? send(password) : password.use(send))
       this.#login = login
       return link
     } catch (error) {
@@ -275,10 +279,9 @@ export class Channel {
 
 async function logIn(
   connection: ServerConnection,
-  { user, password }: Login,
+  request: AuthenticateRequest,
   authenticateElsewhere: ChannelOptions['authenticateElsewhere'],
 ): Promise<Link> {
-  const request = { name: user, password }
   try {
     const link = { connection, metadata: loginMetadata }
     const start = callOn(link, authenticateMethod.path, AuthenticateRequest.encode(request))

@@ -15,7 +15,7 @@ import { listen, proxyTo } from './scripted-servers.js'
 describe('a password', () => {
   const ann = { user: 'ann', password: 'first' }
 
-  async function start() {
+  async function start(password: string | (() => string) = ann.password) {
     const server = await createMetastore({
       auth: {
         users: { root: { password: 'root' }, ann: { password: ann.password, roles: ['app'] } },
@@ -26,7 +26,7 @@ describe('a password', () => {
     onTestFinished(() => server.close())
     const connected = vi.fn()
     const proxy = proxyTo(server.endpoints[0]).on('connection', connected)
-    const client = connect(await listen(proxy), ann)
+    const client = connect(await listen(proxy), { ...ann, password })
     const root = connectStore(server.endpoints, { user: 'root', password: 'root' })
     onTestFinished(() => root.close())
     onTestFinished(() => client.close())
@@ -59,6 +59,23 @@ describe('a password', () => {
     await expect(client.watch('app/').next()).rejects.toMatchObject({ code: 'login-failed' })
     await server.client.put('app/a', 'one')
     expect(await take(running, 1)).toMatchObject([{ value: 'one' }])
+  })
+
+  test('a function that is renewed late keeps the connection and a new watch', async () => {
+    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warning.mockRestore())
+    const read = vi.fn(() => ann.password)
+    const { client, connected, setPassword } = await start(read)
+    await Promise.all([client.get('app/a'), client.get('app/b')])
+    expect(read).toHaveBeenCalledOnce()
+    await setPassword('second')
+    const failed = { code: 'login-failed', detail: 'password-not-renewed' }
+    await expect(client.get('app/a')).rejects.toMatchObject(failed)
+    const events = take(client.watch('app/'), 1)
+    read.mockReturnValueOnce(ann.password).mockReturnValueOnce('').mockReturnValue('second')
+    await client.put('app/a', 'one')
+    expect(await events).toMatchObject([{ value: 'one' }])
+    expect([connected.mock.calls.length, warning.mock.calls.length]).toEqual([1, 1])
   })
 
   test('the streams of old tokens are limited, and close with their last watch', async () => {

@@ -20,7 +20,7 @@ export class ClientFlags<Own extends string = never> extends ConnectionSettings<
 
 /** Leaves out every variable from which a command reads a credential. */
 export function withoutCredentials(env: CommandProcess['env']): CommandProcess['env'] {
-  const credential = /^ETCDCTL_(FROM_|TO_)?(USER|PASSWORD|AUTH_JWT_TOKEN|CERT|KEY)$/i
+  const credential = /^ETCDCTL_(FROM_|TO_)?(USER|PASSWORD|PASSWORD_FILE|AUTH_JWT_TOKEN|CERT|KEY)$/i
   return Object.fromEntries(Object.entries(env).filter(([name]) => !credential.test(name)))
 }
 
