@@ -124,6 +124,10 @@ export interface Credentials {
 /** Authentication, users and roles. */
 export interface Auth {
   readonly isEnabled: boolean
+  /** Calls `listener` when authentication is turned off, and possibly again while it is off. */
+  onDisabled(listener: () => void): void
+  /** Whether the user has the root role, as far as this member knows. */
+  isRoot(user: string | undefined): boolean
   /**
    * Enables or disables authentication, or changes a user or role.
    * @throws MetastoreError the same errors as etcd

@@ -93,6 +93,21 @@ export async function bindClientUrls(
   return bound
 }
 
+/**
+ * Applies `--login-without-client-cert` to the options of the client listeners. They accept at
+ * most `max` connections without a certificate in all, split evenly over listeners and threads.
+ */
+export function admittingLogins(
+  { configuration, tls }: Pick<ListenerOptions, 'configuration' | 'tls'>,
+  max: number,
+): Pick<ListenerOptions, 'configuration' | 'tls'> {
+  if (!configuration.loginWithoutClientCert || tls === undefined) return { configuration, tls }
+  const { listenClientUrls, listenClientHttpUrls, ioThreads } = configuration
+  const secureUrls = [...listenClientUrls, ...listenClientHttpUrls].filter((url) => url.isSecure)
+  const maxWithoutCertificate = Math.ceil(max / secureUrls.length / (ioThreads || 1))
+  return { configuration, tls: { ...tls, clients: { ...tls.clients, maxWithoutCertificate } } }
+}
+
 /** Whether one of `urls` has the address of `url`, and only one of the two is secure. */
 function sharesAddress(url: ListenUrl, urls: readonly ListenUrl[]): boolean {
   return urls.some((other) => {

@@ -25,7 +25,7 @@ import type { Http2Settings } from '../net/rpc/http2-server.js'
 import { canReusePorts, type Suspendable } from '../net/rpc/listeners.js'
 import type { IoThreadOptions } from '../net/threads/main/io-thread.js'
 import type { IoThreads } from '../net/threads/main/io-threads.js'
-import { bindClientUrls, reachableUrl } from './addresses.js'
+import { admittingLogins, bindClientUrls, reachableUrl } from './addresses.js'
 import { limitConnections } from './connection-limits.js'
 
 type Served = Pick<
@@ -91,7 +91,9 @@ export async function listenForClients(
     return new WebServer({ ...settings, member: memberOf(pages, calls), logger }, calls)
   }
   try {
-    const { admit } = limitConnections('client', options)
+    const { admit, max } = limitConnections('client', options)
+    // Strangers must leave room for the clients that have a certificate.
+    const forClients = admittingLogins(options, Math.floor(max / 2))
     const isSplit = listenClientHttpUrls.length > 0
     const host = await addHost({
       ...services,
@@ -110,13 +112,13 @@ export async function listenForClients(
       webFunctions: siteServices(memberOf('all', callStarter)),
       logger,
     })
-    const urls = await bindClientUrls(host, listenClientUrls, options)
+    const urls = await bindClientUrls(host, listenClientUrls, forClients)
     // The other listeners run the calls of the client listener and report its request metrics.
     const openWeb = async (pages: Pages, urls: readonly ListenUrl[], served: Partial<Served>) => {
       const web = () => webServer(pages, callStarter)
       const added = await addHost({ ...served, routes: [], web })
       if (pages === 'all') clientHosts.add(added)
-      return bindClientUrls(added, urls, options)
+      return bindClientUrls(added, urls, pages === 'all' ? forClients : options)
     }
     if (isSplit) {
       const offload = threads?.offload({ grpc: false, web: true })

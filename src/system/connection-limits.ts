@@ -30,7 +30,7 @@ function readProcessBudget(ioThreads: number | undefined): ProcessBudget {
 export function limitConnections(
   listener: keyof DescriptorBudget,
   options: ListenerOptions,
-): Pick<ConnectionLimit, 'admit' | 'protectStreams'> {
+): Pick<ConnectionLimit, 'admit' | 'protectStreams' | 'max'> {
   processBudget ??= readProcessBudget(options.configuration.ioThreads)
   const { descriptorLimit, budget, clientPool, idleClients } = processBudget
   const logger = options.logger.with({ caller: 'system/connection-limits.ts' })
@@ -53,5 +53,5 @@ export function limitConnections(
   })
   options.work.connections.set(listener, limit)
   const idle = listener === 'client' ? idleClients : new IdleConnections()
-  return { admit: (socket) => idle.admit(socket, limit), protectStreams: limit.protectStreams }
+  return { admit: (socket) => idle.admit(socket, limit), protectStreams: limit.protectStreams, max }
 }

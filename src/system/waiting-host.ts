@@ -6,7 +6,7 @@ import type { WaitingListener, WaitingListenerOptions } from '../member/environm
 import { versions } from '../member/report/process-statuses.js'
 import { HeldCalls } from '../net/rpc/held-calls.js'
 import type { HostOptions } from '../net/rpc/host.js'
-import { bindClientUrls } from './addresses.js'
+import { admittingLogins, bindClientUrls } from './addresses.js'
 import {
   ClientHosts,
   errorReporting,
@@ -58,8 +58,10 @@ export async function listenWhileWaiting(given: WaitingListenerOptions): Promise
       web: site && (() => new WebServer({ ...site, member, logger }, gateway.callStarter)),
     })
     hosts.push(host)
-    if (urls !== listenMetricsUrls) clientHosts.add(host)
-    await bindClientUrls(host, urls, options)
+    const isForClients = urls !== listenMetricsUrls
+    if (isForClients) clientHosts.add(host)
+    // Without a store nobody can log in, so the member looks down to a client without a certificate.
+    await bindClientUrls(host, urls, isForClients ? admittingLogins(options, 0) : options)
   }
   const destroy = async () => {
     await Promise.all(hosts.map((host) => host.destroy()))

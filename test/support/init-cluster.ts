@@ -31,7 +31,11 @@ export interface BackupSetup {
 }
 
 /** Runs `init` for members on their own loopback addresses. */
-export async function createCluster(names: readonly string[], backup?: BackupSetup) {
+export async function createCluster(
+  names: readonly string[],
+  backup?: BackupSetup,
+  initFlags: readonly string[] = [],
+) {
   const folder = await temporaryFolder('setup')
   const running = new Map<string, Promise<Member>>()
   const closing = new AbortController()
@@ -85,7 +89,7 @@ export async function createCluster(names: readonly string[], backup?: BackupSet
   const flags = backup ? ['--backup-url', cluster.backupUrl] : []
   const testKey = backup && testKeyVariables().METASTORE_BACKUP_KEY_FILE
   if (backup?.isEncrypted === false && !testKey) flags.push('--encrypt-backups=false')
-  await cluster.setUp(['init', ...members, ...flags].join(' '))
+  await cluster.setUp(['init', ...members, ...flags, ...initFlags].join(' '))
   if (testKey)
     for (const name of ['admin', ...names])
       copyFileSync(testKey, cluster.path(`${name}/backup.key`))

@@ -10,6 +10,7 @@ import type { Store } from '../../store/store.js'
 import { AuthService, KvService } from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
 import { type MethodRow, methodRows } from '../../wire/methods.js'
+import { certificateGate } from './certificate-gate.js'
 import { openCallLimits } from './open-calls.js'
 import { identity, methodPermissions } from './permissions.js'
 import { sessionEnd } from './session-end.js'
@@ -31,6 +32,7 @@ export function memberInterceptors(
     // First, because callers cannot be identified without the data.
     dataRequirement(store),
     identity(store),
+    certificateGate(store),
     openCallLimits(store.auth, budget),
     sessionEnd(store.auth, options.clock),
     learnerLimits(store),
@@ -56,6 +58,8 @@ export function dataRequirement(store: Store): Interceptor {
 export function awaitData(store: Store, path: string, context: CallContext): void | Promise<void> {
   // A rejection is counted and audited under this caller.
   context.caller = anonymous
+  // Anyone can send these, and nobody can be identified yet, so they are not held.
+  if (context.peer.lacksCertificate) throw new MetastoreError('no-leader')
   const mayRetry = isSentOn(methodRows.get(path), context, store.health.isJoining())
   // etcd's Go client resends even a write after a learner's rejection.
   if (!mayRetry && isEtcdMethod(path)) requireNonLearner(store)

@@ -20,6 +20,7 @@ import {
   TopicsService,
 } from '../../wire/generated/services.js'
 import { BoundedReader, type MessageCodec, type ReadBounds } from '../../wire/index.js'
+import { requireSession } from './certificate-gate.js'
 import { credentialsOf } from './permissions.js'
 
 export interface RequestLimitOptions {
@@ -120,10 +121,12 @@ function senderLimits({ path, kind }: Method, store: Store): SenderLimits {
   }
 }
 
-function authenticationError({ auth }: Store, sender: Sender): MetastoreError | undefined {
+function authenticationError(store: Store, sender: Sender): MetastoreError | undefined {
   if (sender.peer === inProcessPeer) return undefined
   try {
-    auth.require('user', { caller: auth.identify(() => credentialsOf(sender)) })
+    const caller = store.auth.identify(() => credentialsOf(sender))
+    if (sender.peer.lacksCertificate) requireSession(store, caller)
+    else store.auth.require('user', { caller })
     return undefined
   } catch (thrown) {
     if (thrown instanceof MetastoreError) return thrown

@@ -28,6 +28,8 @@ export interface SiteOptions extends SiteSettings {
   readonly logger: Pick<Logger, 'error'>
 }
 
+const gatewayPath = /^\/v3(?:beta)?\/(.*)$/
+
 /** Routes a member's HTTP requests, independent of the HTTP version. */
 export class Site {
   readonly #options: SiteOptions
@@ -66,6 +68,11 @@ export class Site {
       this.#options.member.onForbidden(exchange.peer.address)
       return
     }
+    // Only the gateway's requests pass the interceptors, which demand a login.
+    if (exchange.peer.lacksCertificate && !(this.#options.hasGateway && gatewayPath.test(path))) {
+      exchange.respondText(403, 'this path requires a client certificate\n')
+      return
+    }
     if (exchange.method === 'OPTIONS') {
       exchange.respond(200, {}, '')
       return
@@ -84,7 +91,7 @@ export class Site {
       exchange.respond(307, type, '<a href="/v3/">Temporary Redirect</a>.\n\n')
       return true
     }
-    const call = /^\/v3(?:beta)?\/(.*)$/.exec(path)?.[1]
+    const call = gatewayPath.exec(path)?.[1]
     if (call === undefined) return false
     const gateway = await this.#loadGateway()
     await gateway.serve(exchange, call, query)

@@ -38,6 +38,10 @@ const init = {
       'Shared directory or s3://bucket/prefix for continuous backup and automatic restore',
     ),
     encryptBackupsFlag,
+    flag(
+      '--login-without-client-cert [boolean]',
+      'Let users other than root log in with only ca.crt and a password or token',
+    ),
     sanFlag,
     ...sharedFlags,
   ],

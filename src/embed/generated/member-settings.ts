@@ -62,6 +62,7 @@ export interface MemberSettings {
   readonly 'cert-file'?: string | undefined
   readonly 'key-file'?: string | undefined
   readonly 'client-cert-auth'?: boolean | undefined
+  readonly 'login-without-client-cert'?: boolean | undefined
   readonly 'trusted-ca-file'?: string | undefined
   readonly 'client-crl-file'?: string | undefined
   readonly 'client-cert-allowed-cn'?: string | readonly string[] | undefined

@@ -74,6 +74,8 @@ export function tlsConfiguration(
   if (problem !== undefined) checks.compare(problem[0], [names.urls], () => problem[1])
   for (const [name, text] of ineffective) checks.warnOfNoEffect(name, text)
   for (const [name, text] of warnings) checks.warnings.push(`${checks.originOf(name)}: ${text}`)
+  if (kind === 'client')
+    checkLoginWithoutCertificate(checks, verifiesCallers && urls.some(({ isSecure }) => isSecure))
   if (certificate === undefined) return undefined
   const file = (name: SettingName): CredentialFile | undefined => {
     const path = values[name]
@@ -102,6 +104,19 @@ export function tlsConfiguration(
       allowedCommonNames: values[names.allowedCommonNames],
     },
   }
+}
+
+function checkLoginWithoutCertificate(checks: Checks, requiresCertificates: boolean): void {
+  const name = 'login-without-client-cert'
+  if (!checks.values[name]) return
+  checks.compare(name, ['listen-client-urls'], () =>
+    requiresCertificates ? undefined : 'requires an https client URL with --trusted-ca-file',
+  )
+  checks.compare(name, ['grpc-server'], () =>
+    checks.values['grpc-server'] === 'grpc-js'
+      ? 'cannot be used with --grpc-server grpc-js, which does not limit requests before a login'
+      : undefined,
+  )
 }
 
 /** The client port has no counterpart, because a member never connects to its own client URLs. */

@@ -8,6 +8,7 @@ import type { MetastoreError } from '../../base/errors/errors.js'
 import { endpointOf } from '../../base/network/address.js'
 import type { RequestTiming } from '../../base/time/request-timing.js'
 import { setImmediate } from '../../base/time/timers.js'
+import { lacksCertificate } from '../tls/missing-certificate.js'
 
 /** The client side of a call's connection. */
 export interface Peer {
@@ -15,6 +16,8 @@ export interface Peer {
   readonly address: string
   /** The client's TLS certificate, if it presented a trusted one. */
   readonly certificate: PeerCertificate | undefined
+  /** It connected without the certificate that the listener requires, and so must log in. */
+  readonly lacksCertificate?: boolean
 }
 
 export type CallEndListener = (status: CallStatus) => void
@@ -123,6 +126,7 @@ export class SocketPeer implements Peer {
   readonly address: string
   /** Whether the connection is encrypted. */
   readonly isSecure: boolean
+  readonly lacksCertificate: boolean
   readonly #socket: Socket
   #certificate: PeerCertificate | undefined
 
@@ -130,6 +134,7 @@ export class SocketPeer implements Peer {
     const { remoteAddress: host = 'unknown', remotePort: port = 0 } = socket
     this.address = endpointOf({ host, port })
     this.isSecure = socket instanceof TLSSocket
+    this.lacksCertificate = lacksCertificate(socket)
     this.#socket = socket
   }
 
@@ -141,6 +146,7 @@ export class SocketPeer implements Peer {
 
   /** Cached, because Node decodes the certificate on every read. */
   get certificate(): PeerCertificate | undefined {
+    if (this.lacksCertificate) return undefined
     if (!(this.#socket instanceof TLSSocket) || !this.#socket.authorized) return undefined
     this.#certificate ??= this.#socket.getPeerCertificate() || undefined
     return this.#certificate

@@ -17,9 +17,8 @@ export function clientOf(peer: Peer, user: string | undefined): ClientId {
   const last = names.get(peer)
   if (last !== undefined && last.user === user) return last.client
   const connection = last?.connection ?? connectionName(peer)
-  const name = user ?? certificateNameOf(peer)
-  const kind = user === undefined ? 'certificate' : 'user'
-  const client = name === undefined ? connection : connectionOf(`${kind} ${name}`, connection)
+  const identity = identityName(peer, user)
+  const client = identity === undefined ? connection : connectionOf(identity, connection)
   names.set(peer, { connection, user, client })
   return client
 }
@@ -28,6 +27,14 @@ export function clientOf(peer: Peer, user: string | undefined): ClientId {
 export function certificateNameOf(peer: Peer): string | undefined {
   const name = peer.certificate?.subject?.CN
   return typeof name === 'string' ? name : undefined
+}
+
+function identityName(peer: Peer, user: string | undefined): string | undefined {
+  if (user !== undefined) return `user ${user}`
+  // Strangers share one identity, so that opening more connections gains them nothing.
+  if (peer.lacksCertificate) return 'no certificate'
+  const name = certificateNameOf(peer)
+  return name === undefined ? undefined : `certificate ${name}`
 }
 
 function connectionName(peer: Peer): string {

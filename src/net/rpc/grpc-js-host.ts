@@ -14,6 +14,7 @@ import {
 import { abridge, maxQuotedBytes } from '../../base/encoding/quoting.js'
 import { containErrors } from '../../base/errors/contain-errors.js'
 import { maxTimerMs, setImmediate } from '../../base/time/timers.js'
+import { lacksCertificate } from '../tls/missing-certificate.js'
 import { type CallStatus, errorTrailers, type Peer, statusCodes } from './call-context.js'
 import type { CallTransport } from './call-transport.js'
 import { BaseHost, type HostOptions } from './host.js'
@@ -49,6 +50,11 @@ export class GrpcJsHost extends BaseHost {
   }
 
   protected override serve(socket: Socket): void {
+    // Its calls could not be told from others, because grpc-js does not expose their socket.
+    if (lacksCertificate(socket)) {
+      socket.destroy()
+      return
+    }
     this.#injector.injectConnection(socket)
     // node:http2 does not start reading from a socket that was accepted paused.
     socket.read(0)

@@ -17,6 +17,7 @@ import { certificateProblem, describeTlsFailure } from './failures.js'
 import { HandshakeQueue } from './handshake-queue.js'
 import { clientVerificationError } from './issuer-search.js'
 import { isTrusted } from './lost-trust.js'
+import { markWithoutCertificate } from './missing-certificate.js'
 import { applyTrust } from './trust.js'
 import { TrustMonitor, type TrustMonitorOptions } from './trust-monitor.js'
 
@@ -24,6 +25,12 @@ import { TrustMonitor, type TrustMonitorOptions } from './trust-monitor.js'
 export interface ClientCheck extends CertificateCheck {
   /** Whether clients must present a certificate signed by a trusted CA. */
   readonly isRequired: boolean
+  /**
+   * How many connections without a certificate to accept despite `isRequired`. Whoever serves them
+   * must check `lacksCertificate`. Further ones are closed without an alert, so that their
+   * clients try again.
+   */
+  readonly maxWithoutCertificate?: number | undefined
 }
 
 export interface TlsServerOptions extends TrustMonitorOptions {
@@ -55,6 +62,7 @@ export class TlsServer {
   readonly #startedWith = new WeakMap<Socket, LoadedCredentials>()
   readonly #monitor: TrustMonitor
   #loaded: LoadedCredentials
+  #openWithoutCertificate = 0
 
   /** `onSecure` receives each accepted connection after protocol negotiation. */
   constructor(options: TlsServerOptions, onSecure: (socket: TLSSocket) => void) {
@@ -154,6 +162,8 @@ export class TlsServer {
     const rejection = this.#rejectionOf(socket)
     if (rejection === undefined) {
       this.#alerts.forget(socket)
+      const isMissing = this.#options.clients.isRequired && peerCertificateOf(socket) === undefined
+      if (isMissing && !this.#admitWithoutCertificate(socket)) return
       guardPeerCertificate(socket)
       this.#monitor.add(socket, this.#startedWith.get(transport) ?? this.#loaded)
       onIdleReport(socket, (isIdle) => reportIdle(transport, isIdle))
@@ -162,6 +172,21 @@ export class TlsServer {
     }
     this.#warn(client, rejection.reason, socket)
     this.#alerts.reject(socket, transport, rejection.alert)
+  }
+
+  /** Marks and counts the connection, or closes it and returns false. */
+  #admitWithoutCertificate(socket: TLSSocket): boolean {
+    const { maxWithoutCertificate: max = 0 } = this.#options.clients
+    if (this.#openWithoutCertificate >= max) {
+      const reason = max === 0 ? 'this member has no data yet' : 'too many others have none'
+      this.#warn(addressOf(socket), `the client sent no certificate, and ${reason}`)
+      socket.destroy()
+      return false
+    }
+    markWithoutCertificate(socket)
+    this.#openWithoutCertificate++
+    socket.once('close', () => this.#openWithoutCertificate--)
+    return true
   }
 
   #onHandshakeFailed(error: NodeJS.ErrnoException, socket: TLSSocket): void {
@@ -183,6 +208,7 @@ export class TlsServer {
     if (!clients.isRequired) return undefined
     const certificate = peerCertificateOf(socket)
     if (certificate === undefined) {
+      if (clients.maxWithoutCertificate !== undefined) return undefined
       return { reason: 'the client sent no certificate', alert: 'certificateRequired' }
     }
     const code = clientVerificationError(socket, this.#loaded.context)

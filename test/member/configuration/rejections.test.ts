@@ -8,6 +8,18 @@ describe('reports the problem and its origin in one line', () => {
 
   test.each([
     ['--nam x', '--nam: unknown flag (did you mean --name?)'],
+    ...[
+      '',
+      ' --listen-client-urls https://localhost:1 --cert-file c --key-file k',
+      ' --cert-file c --key-file k --trusted-ca-file ca',
+    ].map((flags) => [
+      `--login-without-client-cert${flags}`,
+      '--login-without-client-cert: requires an https client URL with --trusted-ca-file',
+    ]),
+    [
+      '--login-without-client-cert --listen-client-urls https://localhost:1 --cert-file c --key-file k --trusted-ca-file ca --grpc-server grpc-js',
+      '--login-without-client-cert: cannot be used with --grpc-server grpc-js, which does not limit requests before a login',
+    ],
     ['--zzz=3', '--zzz: unknown flag'],
     ['-x', '-x: unknown flag'],
     ['--experimental-anything x', '--experimental-anything: unknown flag'],

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { Server } from 'node:net'
+import { connect } from 'node:tls'
 import { Client, credentials, Metadata } from '@grpc/grpc-js'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePort } from '../../../src/embed/testing/free-ports.js'
@@ -176,6 +177,26 @@ test('status names no path, and an aborted start frees the ports', async () => {
   await expect(codeOf(endpoint, 'livez')).rejects.toThrow()
   expect(existsSync(socket)).toBe(false)
 }, 60_000)
+
+test('a waiting member looks down to a client that would log in without a certificate', async () => {
+  const cluster = await createCluster(['a', 'b', 'c'], {})
+  await untilWaiting(cluster.lines, () =>
+    cluster.start('a', '--login-without-client-cert', '--grpc-server=own'),
+  )
+  const ca = readFileSync(cluster.path('a/ca.crt'))
+  const socket = connect({ host: cluster.host('a'), port: cluster.port, ca })
+  const errors = []
+  await new Promise((resolve) =>
+    socket
+      .on('error', ({ code }) => errors.push(code))
+      .on('close', resolve)
+      .resume(),
+  )
+  expect(errors.join()).not.toContain('ALERT')
+  expect(cluster.lines.map(({ message }) => message)).toContain(
+    'rejected TLS connection: the client sent no certificate, and this member has no data yet',
+  )
+})
 
 test('with TLS and --initial-auth, status explains the wait, and a held write needs its permission', async () => {
   const cluster = await createCluster(['a', 'b', 'c'], {})

@@ -38,6 +38,11 @@ import {
 import { createEntries } from './new-files.js'
 import { dateOf, parseDays, validityFor } from './validity.js'
 
+const loginSetting = `
+# A client without a certificate can log in, except as a user with the root role.
+login-without-client-cert: true
+`
+
 /** Runs `metastore init`. */
 export async function runInit(command: Subcommand<'init'>, process: CommandProcess): Promise<void> {
   const { operands, flags } = command
@@ -54,6 +59,7 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
     backupUrl: parseBackupUrl(flags['backup-url'], folders),
   }
   const encryptsBackups = choosesEncryption(flags['encrypt-backups'], plan)
+  const allowsLogins = booleanOf('login-without-client-cert', flags['login-without-client-cert'])
   const backupKey = encryptsBackups ? await generateBackupKey() : undefined
   const nowMs = Date.now()
   const validity = validityFor(parseDays(flags.days), nowMs)
@@ -66,8 +72,12 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
     ...identityFiles('peer-ca', cluster.peerCa),
     ...identityFiles('root', await clientIdentity(cluster, 'root', validity)),
   })
-  for (const member of members)
-    entries.set(member.name, await memberFolder(cluster, member, validity))
+  for (const member of members) {
+    const folder = await memberFolder(cluster, member, validity)
+    // Not part of the plan, because `cert member` copies the settings that the folders share.
+    const text = `${folder[configFileName]}${allowsLogins ? loginSetting : ''}`
+    entries.set(member.name, { ...folder, [configFileName]: text })
+  }
   await createEntries(directory, entries)
 
   for (const warning of [...memberWarnings(members), ...(await prepareBackup(plan))]) {

@@ -23,6 +23,11 @@ export const securitySettings = {
   ),
   'key-file': security.path('Private key (PEM) for the certificate'),
   'client-cert-auth': security.boolean(false, 'Require clients to present a certificate'),
+  'login-without-client-cert': security.boolean(
+    false,
+    'Let clients without a certificate connect, only to log in and use that session; users with the root role still need one',
+    { field: 'loginWithoutClientCert' },
+  ),
   'trusted-ca-file': security.path(
     'CA certificates (PEM) for verifying clients; implies --client-cert-auth',
   ),

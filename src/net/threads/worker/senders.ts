@@ -49,7 +49,8 @@ export class Senders {
     const known = { id: ++this.#lastId, keys: [], values: [] }
     // The parsed certificate among the fields cannot be serialized.
     const certificate = peer.certificate && { ...peer.certificate, certificate: undefined }
-    this.#main.tell('addPeer', known.id, { address: peer.address, certificate })
+    const { address, lacksCertificate } = peer
+    this.#main.tell('addPeer', known.id, { address, certificate, lacksCertificate })
     this.#peers.set(peer, known)
     peer.onClose(() => {
       this.#peers.delete(peer)
