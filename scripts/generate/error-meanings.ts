@@ -89,6 +89,8 @@ export const errorMeanings: Readonly<Partial<Record<ErrorCode, string>>> = {
   'no-password-user':
     'A password login was attempted for a user that was created without a password.',
   'no-records': 'An append request contains no records.',
+  'login-keys-unavailable':
+    "The member cannot load the [issuer's keys](../operations/token-logins.md#keys). `metastore status` gives the reason.",
   'no-signing-key':
     'The member has only a public JWT key, so it can verify tokens but cannot issue them.',
   'no-space':

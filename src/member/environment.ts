@@ -3,6 +3,7 @@ import type { AuditLog, MemberActivities, MemberStatuses, WaitingState } from '.
 import type { MemberBackups, WorkCounts } from '../api/http/index.js'
 import type { Compress, MergeTuning } from '../archive/format/index.js'
 import type { openTarget } from '../archive/target/index.js'
+import type { CancelSignal } from '../base/async/cancel-signal.js'
 import type { Logger } from '../base/logging/logger.js'
 import type { Random } from '../base/random.js'
 import type { Clock } from '../base/time/clock.js'
@@ -21,6 +22,7 @@ import type { PartitionGroups } from '../topics/partitions/index.js'
 import type {
   AuditLogConfiguration,
   HostUrl,
+  KeySetSource,
   MemberConfiguration,
   SocketUrl,
 } from './configuration/index.js'
@@ -46,6 +48,10 @@ export interface MemberEnvironment {
   readonly tuning?: MemberTuning | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
+  /** Returns the text of a `--login-issuer`'s key set. Unset in a simulation. */
+  readonly readKeySet?:
+    | ((source: KeySetSource, signal: CancelSignal) => Promise<string>)
+    | undefined
   /** Opens `--backup-directory`. Default: a directory on {@link disk}, or S3. */
   readonly openBackupTarget?: typeof openTarget | undefined
   /**

@@ -11,6 +11,7 @@ import { type AlarmMember, ForwardedRequest } from '../wire/index.js'
 import { ApplyTurns } from './apply-turns.js'
 import { AuthService, type AuthServiceParts } from './auth/auth-service.js'
 import type { JsonWebTokens } from './auth/json-web-tokens.js'
+import { type LoginIssuer, LoginIssuers } from './auth/login-issuers.js'
 import { BcryptPasswords, type Passwords } from './auth/passwords.js'
 import { backgroundTurnOf } from './background-turn.js'
 import { ClusterTime, type WallClocks } from './cluster-time.js'
@@ -108,6 +109,8 @@ export interface OpenStoreOptions {
   readonly tokenTtlMs?: number | undefined
   /** Issue JWTs at login. Defaults to simple tokens, which members keep in memory. */
   readonly jsonWebTokens?: JsonWebTokens | undefined
+  /** Whose tokens log bound users in. Defaults to none. */
+  readonly loginIssuers?: readonly LoginIssuer[] | undefined
   /** Whether leases keep their remaining TTL across leader changes. Defaults to false. */
   readonly leaseCheckpoints?: boolean | undefined
   /** How much history automatic compaction keeps. Default: no automatic compaction. */
@@ -317,10 +320,18 @@ function connect(
     quota: quotaOf(limits),
     leaseCapacity,
   })
+  const { passwords = new BcryptPasswords(storeDefaults.bcryptCost), loginIssuers: issuers = [] } =
+    options
   const auth = new AuthService({
     ...context,
     leases: new LeaseUserService(context),
-    passwords: options.passwords ?? new BcryptPasswords(storeDefaults.bcryptCost),
+    passwords,
+    loginIssuers: new LoginIssuers({
+      ...context,
+      issuers,
+      passwords,
+      dateMs: options.wallClocks.ownMs,
+    }),
     certificatesLogIn: options.certificatesLogIn ?? false,
     tokenTtlMs: options.tokenTtlMs ?? storeDefaults.tokenTtlMs,
     jsonWebTokens: options.jsonWebTokens,

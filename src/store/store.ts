@@ -135,7 +135,7 @@ export interface Auth {
   change(request: Partial<ChangeAuth>, options: CallerOptions): Promise<ChangeAuthResponse>
   /**
    * Verifies a password and returns a token.
-   * @throws MetastoreError `login-failed`, `auth-not-enabled`
+   * @throws MetastoreError `login-failed`, `login-keys-unavailable`, `auth-not-enabled`
    */
   authenticate(
     request: Partial<AuthenticateRequest>,

@@ -21,6 +21,7 @@ export const system: Pick<
   | 'extras'
   | 'openAuditOutput'
   | 'openSchemaChecker'
+  | 'readKeySet'
 > = {
   clock: {
     ...systemClock,
@@ -35,6 +36,8 @@ export const system: Pick<
   memoryBytes,
   extras,
   openSchemaChecker: workerChecker,
+  readKeySet: async (source, signal) =>
+    (await import('./read-key-set.js')).readKeySet(source, signal),
   openAuditOutput: async (options) =>
     (await import('./logs/audit-file.js')).AuditFile.open(options),
 }

@@ -94,6 +94,7 @@ export const errorCatalogue = {
     'Unknown',
     'auth: authentication failed, password was given for no password user',
   ),
+  'login-keys-unavailable': row('Unavailable', "the keys of the token's issuer are unavailable"),
   'no-signing-key': row('Unknown', 'auth: token signing attempted with verify-only key'),
   'password-too-long': row('Unknown', 'bcrypt: password length exceeds 72 bytes'),
   'unknown-alarm': row('InvalidArgument', 'unknown alarm'),

@@ -25,6 +25,8 @@ const kinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   'unhealthy-cluster': 'unavailable',
   'server-stopped': 'unavailable',
   unreachable: 'unavailable',
+  // Another member may still have the keys.
+  'login-keys-unavailable': 'unavailable',
   // As in Go: the certificate may be replaced, or the next server may have a valid one.
   'tls-failed': 'unavailable',
   'connection-lost': 'unavailable',

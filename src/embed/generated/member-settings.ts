@@ -85,6 +85,7 @@ export interface MemberSettings {
   readonly 'cipher-suites'?: string | readonly string[] | undefined
   readonly 'initial-auth'?: boolean | undefined
   readonly 'anonymous-client-urls'?: boolean | undefined
+  readonly 'login-issuer'?: string | readonly string[] | undefined
   readonly 'auth-token'?: string | undefined
   readonly 'auth-token-ttl'?: number | undefined
   readonly 'bcrypt-cost'?: number | undefined

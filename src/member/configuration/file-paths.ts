@@ -22,6 +22,8 @@ function resolveIn(name: string, text: string, resolvePath: (path: string) => st
     return outputs.map((each) => (logStreams.includes(each) ? each : resolvePath(each))).join()
   }
   if (name === 'auth-token') return text.replace(/(?<=\b(?:pub|priv)-key=)[^,]+/g, resolvePath)
+  if (name === 'login-issuer')
+    return text.replace(/(?<=(?:^|,)\s*(?:jwks|ca)-file=)[^,]+/g, resolvePath)
   if (name === 'backup-key-file' && text === noBackupKey) return text
   // Left as it is, so that it is rejected.
   if (name === 'backup-directory' && startsAtHome(text)) return text

@@ -27,6 +27,7 @@ import { logMemoryWarning } from '../report/memory-warnings.js'
 import type { IdentifiedStartup } from '../startup.js'
 import { mayBeForced } from '../startup.js'
 import { availableMemory, memoryLimitsOf } from './available-memory.js'
+import { openLoginIssuers } from './open-login-issuers.js'
 
 export interface MemberStoreOptions extends IdentifiedStartup {
   /** Location of the log and snapshots. Undefined if nothing is persisted. */
@@ -45,6 +46,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
   const { clock, leaseClock, random, logger, tuning } = options.environment
   const indexFolder = identity.engine === 'level' ? directory?.indexFolder : undefined
   const jsonWebTokens = await openJsonWebTokens(options)
+  const loginIssuers = await openLoginIssuers(options)
   let currentOffset = 0
   const offset = () => currentOffset
   const engine = await openEngine(options, offset)
@@ -88,6 +90,7 @@ export async function openMemberStore(options: MemberStoreOptions): Promise<Repl
     certificatesLogIn: configuration.clientTls?.clients.isRequired,
     tokenTtlMs: configuration.authTokenTtlMs,
     jsonWebTokens,
+    loginIssuers,
     staticMembers: identity.initialMembers,
     acceptsAnonymousPeers: acceptsAnonymousPeers(configuration),
     appliedLogBytes: options.appliedLogBytes,

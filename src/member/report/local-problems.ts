@@ -2,12 +2,18 @@
 
 import { asProgram } from '../../base/caller.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
+import { formatSeconds } from '../../base/time/durations.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
 import { namingProblem, type Problem, problem } from '../../domain/problems/kinds.js'
 import { laxSchemaProblems } from '../../domain/problems/lax-schemas.js'
 import { leasedSettingProblems } from '../../domain/problems/leased-settings.js'
 import { prefixQuotaProblems } from '../../domain/problems/prefix-quotas.js'
-import { isMemoryLow, type MemoryStatus, type ReplicatedStore } from '../../store/index.js'
+import {
+  isMemoryLow,
+  type LoginIssuer,
+  type MemoryStatus,
+  type ReplicatedStore,
+} from '../../store/index.js'
 import type { TopicCounts } from '../../topics/controller/index.js'
 import type { MemberConfiguration } from '../configuration/index.js'
 
@@ -38,6 +44,20 @@ export function storeProblems(
 function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
   if (!gate.isOpen || auth.status(asProgram).enabled) return []
   return [problem('auth-disabled', 'every client can read and write every key')]
+}
+
+export function loginKeyProblems(name: string, issuers: readonly LoginIssuer[]): Problem[] {
+  const details = issuers.flatMap(({ issuer, keys: { failure } }) => {
+    if (failure === undefined) return []
+    const { reason, leftMs } = failure
+    const effect =
+      leftMs > 0 ? `work for another ${formatSeconds(Math.ceil(leftMs / 1000))}` : 'fail'
+    return `${issuer} (${reason}), whose logins ${effect}`
+  })
+  if (details.length === 0) return []
+  return [
+    problem('login-keys-stale', `member ${name} cannot load the keys of ${details.join('; ')}`),
+  ]
 }
 
 function waitProblems(name: string, gate: ReplicatedStore['gate']): Problem[] {

@@ -19,6 +19,11 @@ export interface Passwords {
    * @throws MetastoreError `too-many-requests`
    */
   matches(password: string, hash: string, options?: PasswordOptions): Promise<boolean>
+  /**
+   * Runs another expensive check of a login in the client's turn.
+   * @throws MetastoreError `too-many-requests`
+   */
+  inTurn<Result>(options: PasswordOptions, work: () => Promise<Result>): Promise<Result>
   /** Idempotent. */
   close(): Promise<void>
 }
@@ -76,13 +81,13 @@ export class BcryptPasswords implements Passwords {
     if (Buffer.byteLength(password) > maxPasswordBytes) {
       throw new MetastoreError('password-too-long')
     }
-    return (await this.#inTurn(options, () => this.#run({ password, cost: this.#cost }))) as string
+    return (await this.inTurn(options, () => this.#run({ password, cost: this.#cost }))) as string
   }
 
   async matches(password: string, hash: string, options: PasswordOptions = {}): Promise<boolean> {
     const digest = createHmac('sha256', this.#digestKey).update(password).digest()
     if (this.#isCached(hash, digest)) return true
-    return this.#inTurn(options, async () => {
+    return this.inTurn(options, async () => {
       // After a restart, many clients of one user log in at once. Only the first needs bcrypt.
       if (this.#isCached(hash, digest)) return true
       const isMatch = (await this.#run({ password, hash })) as boolean
@@ -117,7 +122,7 @@ export class BcryptPasswords implements Passwords {
     if (oldest !== undefined) this.#cache.delete(oldest)
   }
 
-  async #inTurn<Result>(options: PasswordOptions, work: () => Promise<Result>): Promise<Result> {
+  async inTurn<Result>(options: PasswordOptions, work: () => Promise<Result>): Promise<Result> {
     const { client = programClient, requestBytes = 0 } = options
     if (this.#waitingBytes >= maxWaitingBytes && this.#turns.isWaiting(client)) {
       throw new MetastoreError('too-many-requests')

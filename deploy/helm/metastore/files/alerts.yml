@@ -489,6 +489,15 @@ groups:
         annotations:
           summary: Authentication is disabled
           description: Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.
+      - alert: MetastoreLoginKeysStale
+        expr: max by (job, namespace) (metastore_problem{problem="login-keys-stale"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: login-keys-stale
+        annotations:
+          summary: A token issuer's keys cannot be loaded{{ range $i, $s := printf "metastore_problem{problem='login-keys-stale',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: "Make the `jwks-url` or `jwks-file` of `--login-issuer` readable from the member, which retries every 30 s. Avoid restarting it until then: it keeps the previous keys only in memory."
       - alert: MetastorePeerPortExposed
         expr: max by (job, namespace) (metastore_problem{problem="peer-port-exposed"} == 1)
         for: 1m

@@ -164,9 +164,14 @@ function namesOf(action: string, request: Request, leader: LeaderKey | undefined
     names[action.startsWith('Topics.') ? 'topic' : isRole ? 'role' : 'user'] = name
   }
   for (const [field, text] of Object.entries(names)) {
-    if (text !== undefined) names[field] = abridge(text, maxNameBytes)
+    if (text !== undefined) names[field] = withoutToken(abridge(text, maxNameBytes))
   }
   return names
+}
+
+/** A job that swaps its arguments sends its JWT as the name. `eyJ` is `{"` in base64. */
+function withoutToken(name: string): string {
+  return name.replace(/eyJ[\w-]+\.eyJ.*/s, '********')
 }
 
 class KeyList {

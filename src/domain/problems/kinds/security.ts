@@ -71,6 +71,13 @@ export const securityKinds = {
     remedy:
       'Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.',
   },
+  'login-keys-stale': {
+    severity: 'warning',
+    scope: 'member',
+    title: "A token issuer's keys cannot be loaded",
+    remedy:
+      'Make the `jwks-url` or `jwks-file` of `--login-issuer` readable from the member, which retries every 30 s. Avoid restarting it until then: it keeps the previous keys only in memory.',
+  },
   'peer-port-exposed': {
     severity: 'critical',
     scope: 'member',

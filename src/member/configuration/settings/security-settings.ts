@@ -1,4 +1,5 @@
 import { storeDefaults } from '../../../store/defaults.js'
+import { loginIssuers } from '../syntax/login-issuers.js'
 import { authToken, cipherSuites, commaList, emptyOr, integer, oneOf } from '../syntax/values.js'
 import { SettingGroup } from './setting.js'
 
@@ -107,6 +108,17 @@ export const securitySettings = {
     "List the members' client URLs, and nothing else, to clients that are not logged in; Patroni up to 4.1.0 needs this if authentication is on",
     { field: 'anonymousClientUrls' },
   ),
+  'login-issuer': security.setting({
+    placeholder: '<fields>',
+    description:
+      'Accept tokens of this issuer as passwords: "issuer=<iss>,audience=<aud>,jwks-url=<url>" with optional ca-file, or jwks-file in place of jwks-url; repeatable',
+    defaultText: '',
+    defaultNote: 'none',
+    isList: true,
+    schema: loginIssuers(),
+    mayBeSecret: true,
+    field: 'loginIssuers',
+  }),
   'auth-token': security.setting({
     placeholder: '<kind>',
     description:

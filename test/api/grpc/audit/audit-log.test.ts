@@ -106,3 +106,10 @@ test.for([
 ] as const)('the outcome of %s is %s', ([error, outcome]) => {
   expect(lineOf({ action: 'KV.Put', error })).toMatchObject({ error, outcome })
 })
+
+test.for([
+  ['ci:eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJqb2IifQ.c2ln', 'ci:********'],
+  ['keyJanitor.prod', 'keyJanitor.prod'],
+])('the login name %s is logged as %s', ([name, user]) => {
+  expect(lineOf({ action: 'Auth.Authenticate', request: { name } })).toMatchObject({ user })
+})

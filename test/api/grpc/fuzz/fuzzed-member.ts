@@ -195,6 +195,10 @@ export class PlainPasswords implements Passwords {
     return Promise.resolve(hash === `hash of ${password}`)
   }
 
+  inTurn<Result>(_options: unknown, work: () => Promise<Result>): Promise<Result> {
+    return work()
+  }
+
   close(): Promise<void> {
     return Promise.resolve()
   }
