@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { CancelSource } from '../../../src/base/async/cancel-signal.js'
 import { anonymous } from '../../../src/base/caller.js'
 import { IssuerKeys } from '../../../src/store/auth/issuer-keys.js'
+import { verifyJws } from '../../../src/store/auth/jws.js'
 import { LoginIssuers } from '../../../src/store/auth/login-issuers.js'
 import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { FakeClock, settled } from '../../support/fake-clock.js'
@@ -181,6 +182,11 @@ describe('a key', () => {
     }
     const huge = jwkOf(rsa.publicKey, { n: Buffer.alloc(1025, 255).toString('base64url') })
     expect((await start(setOf(huge))).lines[0].fields).toEqual({ keys: 0, ignored: 1 })
+  })
+
+  test('verifies only the algorithms of its type and curve', () => {
+    const verified = (alg: string) => verifyJws(signedAs(alg, rsa.privateKey), () => rsa.publicKey)
+    expect(['RS256', 'ES256', 'HS256'].map(verified)).toEqual([claims, undefined, undefined])
   })
 
   test('needs its ID, unless it is the only one', async () => {
