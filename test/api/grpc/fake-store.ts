@@ -87,6 +87,7 @@ export class FakeStore implements Store {
     catchUp: () => undefined,
     untilCurrent: async () => {},
     require: () => {},
+    onDisabled: () => {},
     change: (request, options) =>
       this.#answer('auth.change', request, options, ChangeAuthResponse.create({ header })),
     authenticate: (request, options) =>
