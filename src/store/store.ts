@@ -23,6 +23,8 @@ import type {
   ChangeRuleResponse,
   ChangesRequest,
   ChangesResponse,
+  ChangeUserRequest,
+  ChangeUserResponse,
   CheckUserNameResponse,
   CompactionRequest,
   CompactionResponse,
@@ -61,6 +63,7 @@ import type {
   ListHistoryResponse,
   ListRulesRequest,
   ListRulesResponse,
+  ListUsersResponse,
   MemberAddRequest,
   MemberAddResponse,
   MemberPromoteRequest,
@@ -133,6 +136,21 @@ export interface Auth {
    * @throws MetastoreError the same errors as etcd
    */
   change(request: Partial<ChangeAuth>, options: CallerOptions): Promise<ChangeAuthResponse>
+  /**
+   * Adds, changes or removes a user, as root or as an owner.
+   * @throws MetastoreError `permission-denied`, `invalid-user-change`, `team-not-trusted`, `owner-limit`
+   */
+  changeUser(
+    request: Partial<ChangeUserRequest>,
+    options: CallerOptions,
+  ): Promise<ChangeUserResponse>
+  /** The users and access that the caller may see. */
+  listUsers(options: CallerOptions): Promise<ListUsersResponse>
+  /**
+   * Waits until the team of `prefix` may make another change. Root never waits. Authorize first.
+   * @throws MetastoreError `too-many-requests`
+   */
+  paceOwner(options: CallerOptions, prefix?: Uint8Array, sizeBytes?: number): Promise<void>
   /**
    * Verifies a password and returns a token.
    * @throws MetastoreError `login-failed`, `login-keys-unavailable`, `auth-not-enabled`

@@ -20,6 +20,7 @@ import type { MemberListOptions } from './services/member-list.js'
 import { reflectionRoutes } from './services/reflection.js'
 import { rulesRoutes } from './services/rules.js'
 import { topicsRoutes } from './services/topics.js'
+import { usersRoutes } from './services/users.js'
 import { watchRoutes } from './services/watch.js'
 
 export { ActivityLog } from '../activity/index.js'
@@ -75,6 +76,7 @@ function memberRoutes(options: MemberServicesOptions): Route[] {
     ...clusterRoutes(options),
     ...lockRoutes(store),
     ...authRoutes(store),
+    ...usersRoutes(store),
     ...healthRoutes(() => isServing(store), clock),
     ...adminRoutes(options),
     ...(statuses === undefined ? [] : [activityRoute(store, clock, statuses)]),

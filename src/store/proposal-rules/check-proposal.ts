@@ -41,5 +41,6 @@ export function checkProposal(
   if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)
   if (ruleChange?.setSchema?.expands) makeRequire(command, expandingSchemaVersion)
   if (ruleChange?.setSchema?.exactFormats) makeRequire(command, exactFormatsVersion)
+  if (command.changeAuth?.changeUser !== undefined) makeRequire(command, ownersVersion)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
 }

@@ -18,10 +18,14 @@ export interface WriteRatesParts {
   readonly room: WaitingRoom
   /** The prefix's current limit in writes per second, or 0 if it has none. */
   readonly rateOf: (prefix: ByteString) => number
+  /** How many seconds of tokens a bucket holds. The default is 1. */
+  readonly burstSeconds?: number
+  /** Replaces the error `prefix-queue-full`. */
+  readonly queueFull?: (prefix: ByteString, rate: number) => Error
 }
 
 /**
- * A token bucket per prefix, which holds one second of tokens. Waiting clients take turns. The limit
+ * A token bucket per prefix. Waiting clients take turns. The limit
  * is read again for each token, so a change reaches them within a second.
  */
 export class WriteRates {
@@ -41,7 +45,7 @@ export class WriteRates {
    * @throws MetastoreError `prefix-queue-full`, and the errors of {@link waitInQueue}
    */
   take(prefix: ByteString, write: QueuedWrite): Promise<void> | undefined {
-    const { room, rateOf } = this.#parts
+    const { room, rateOf, queueFull = rateQueueFull } = this.#parts
     const rate = rateOf(prefix)
     if (rate === 0) return undefined
     const bucket = this.#buckets.get(prefix) ?? this.#addBucket(prefix, rate)
@@ -50,7 +54,7 @@ export class WriteRates {
       bucket.tokens--
       return undefined
     }
-    if (!room.hasRoom(bucket.load, write)) throw rateQueueFull(prefix, rate)
+    if (!room.hasRoom(bucket.load, write)) throw queueFull(prefix, rate)
     const turn = room.wait(bucket.load, write, waitInQueue(bucket.waiters, 1, write))
     this.#schedule(prefix, bucket, rate)
     return turn
@@ -66,12 +70,12 @@ export class WriteRates {
 
   /** Also drops the buckets of removed limits. */
   #addBucket(prefix: ByteString, rate: number): Bucket {
-    const { clock, rateOf } = this.#parts
+    const { clock, rateOf, burstSeconds = 1 } = this.#parts
     for (const [other, { timer }] of this.#buckets) {
       if (timer === undefined && rateOf(other) === 0) this.#buckets.delete(other)
     }
     const bucket: Bucket = {
-      tokens: rate,
+      tokens: rate * burstSeconds,
       filledMs: clock.nowMs(),
       timer: undefined,
       waiters: new FairQueue(),
@@ -86,7 +90,8 @@ export class WriteRates {
     const { waiters } = bucket
     const rate = this.#parts.rateOf(prefix)
     const nowMs = this.#parts.clock.nowMs()
-    bucket.tokens = Math.min(rate, bucket.tokens + ((nowMs - bucket.filledMs) * rate) / 1000)
+    const capacity = rate * (this.#parts.burstSeconds ?? 1)
+    bucket.tokens = Math.min(capacity, bucket.tokens + ((nowMs - bucket.filledMs) * rate) / 1000)
     bucket.filledMs = nowMs
     while (waiters.size > 0 && (rate === 0 || bucket.tokens >= 1)) {
       bucket.tokens = Math.max(0, bucket.tokens - 1)

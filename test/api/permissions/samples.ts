@@ -122,6 +122,11 @@ const table: Record<string, Record<string, Sample>> = {
     GetSchema: ['reader', { prefix }, /has no schema/],
     Change: ['root', { prefix, set_quota: { bytes: 1_000_000 } }],
   },
+  'metastore.v1.Users': {
+    Change: ['root', { name: 'reader', own: ['app/'], dry_run: true }],
+    // Leaves out the users that the caller may not see.
+    List: ['removed', {}],
+  },
   'metastore.v1.Topics': {
     RegisterBroker: ['root', { broker_id: 1 }, /member/],
     UnregisterBroker: ['root', { broker_id: 1 }, /broker/],

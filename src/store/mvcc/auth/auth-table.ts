@@ -7,6 +7,7 @@ import {
   type AuthUserAddRequest,
   type AuthUserChangePasswordRequest,
   type ChangeAuth,
+  type ChangeUserRequest,
   type Command,
   CommandHeader,
   type Permission,
@@ -24,12 +25,11 @@ import { Rejection } from '../rejection.js'
 import { readTable } from '../rows/row-reader.js'
 import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.js'
 import type { Stage } from '../writes/stage.js'
-import { isInside, Ownerships, withValidOwnerships } from './ownership.js'
+import { planUserChange, rootWithBinding } from './change-user.js'
+import { byBytes, byRange, hasKeys, isValidRange, root } from './entries.js'
+import { isInside, Ownerships, personalRole, withValidOwnerships } from './ownership.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
 import type { LeasePermission, RequiredPermission } from './required-permissions.js'
-
-/** Name of the administrative user and role. */
-const root = 'root'
 
 /** Default header for anonymous commands. */
 const anonymousHeader = CommandHeader.create()
@@ -64,7 +64,7 @@ export interface AuthContents {
 
 /** Notified of changes that affect tokens and permissions. */
 export interface AuthListener {
-  /** The user was deleted or its password changed. */
+  /** The user was deleted or its login changed. */
   userChanged(name: string): void
   /** Authentication was disabled, or all users and roles were replaced. */
   allChanged(): void
@@ -314,11 +314,17 @@ export class AuthTable {
     return user !== undefined && this.#users.get(user)?.roles.includes(role) === true
   }
 
-  /** @throws Rejection if the request is rejected, in which case nothing changes */
-  change(stage: Stage, request: ChangeAuth): void {
+  /** The user whose ownerships bound a request, or undefined if it may do everything. */
+  actorOf(user: string | undefined, bypassesAuth: boolean | undefined): string | undefined {
+    return !this.#enabled || bypassesAuth || this.hasRole(user, root) ? undefined : (user ?? '')
+  }
+
+  /** @throws Rejection, in which case nothing changes. Only `changeUser` admits an `actor`. */
+  change(stage: Stage, request: ChangeAuth, actor: string | undefined): void {
     const { userAdd, userDelete, userChangePassword, userGrantRole, userRevokeRole } = request
     const { roleAdd, roleDelete, roleGrantPermission, roleRevokePermission } = request
-    if (request.enable !== undefined) this.#enable(stage)
+    if (request.changeUser !== undefined) this.#changeUser(stage, request.changeUser, actor)
+    else if (request.enable !== undefined) this.#enable(stage)
     else if (request.disable !== undefined) this.#disable(stage)
     else if (userAdd !== undefined) this.#addUser(stage, userAdd)
     else if (userDelete !== undefined) this.#deleteUser(stage, userDelete.name)
@@ -407,6 +413,23 @@ export class AuthTable {
     this.#listener?.userChanged(name)
   }
 
+  #changeUser(stage: Stage, request: ChangeUserRequest, actor: string | undefined): void {
+    const { user, role, endsSessions } = planUserChange(this, actor, request)
+    const { name, revoke, disown } = request
+    if (role === 'delete') {
+      this.#roles.delete(personalRole(name))
+      stage.delete(roleRow(personalRole(name)))
+    } else if (role !== undefined) this.#setRole(stage, role)
+    if (user === 'delete') {
+      this.#deleteUser(stage, name)
+      return
+    }
+    if (user !== undefined) this.#setUser(stage, user)
+    else if (role === undefined) return
+    this.#changed(stage, revoke.length + disown.length > 0 ? 'narrows' : 'widens')
+    if (endsSessions) this.#listener?.userChanged(name)
+  }
+
   #changePassword(stage: Stage, request: AuthUserChangePasswordRequest): void {
     const user = this.#requireUser(request.name)
     const hasPassword = user.options?.noPassword !== true
@@ -420,6 +443,7 @@ export class AuthTable {
   #grantRole(stage: Stage, name: string, role: string): void {
     const user = this.#requireUser(name)
     if (role !== root) this.#requireRole(role)
+    else if (user.binding !== undefined) throw rootWithBinding()
     if (user.roles.includes(role)) return
     this.#setUser(stage, { ...user, roles: [...user.roles, role].sort(byBytes) })
     this.#changed(stage, 'widens')
@@ -459,10 +483,7 @@ export class AuthTable {
     if (!isValidRange(perm)) throw new Rejection('invalid-auth-management')
     const role = this.#requireRole(name)
     const others = role.keyPermission.filter((each) => !hasKeys(each, perm))
-    const keyPermission = [...others, perm].sort(
-      (left, right) =>
-        Buffer.compare(left.key, right.key) || Buffer.compare(left.rangeEnd, right.rangeEnd),
-    )
+    const keyPermission = [...others, perm].sort(byRange)
     this.#setRole(stage, { ...role, keyPermission })
     // Granting the same range again replaces its type.
     this.#changed(stage, others.length === role.keyPermission.length ? 'widens' : 'narrows')
@@ -534,24 +555,6 @@ function decodeHash(base64: string): Buffer {
   const bytes = Buffer.from(base64, 'base64')
   if (bytes.toString('base64') !== base64) throw new Rejection('no-password-user')
   return bytes
-}
-
-function isValidRange({ key, rangeEnd }: Permission): boolean {
-  if (key.length === 0) return false
-  const { start, end } = keysOf(key, rangeEnd)
-  return end === undefined || start < end
-}
-
-function hasKeys(
-  permission: Permission,
-  { key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>,
-): boolean {
-  return permission.key.equals(key) && permission.rangeEnd.equals(rangeEnd)
-}
-
-/** Names are sorted by their UTF-8 bytes, as in Go. */
-function byBytes(left: string, right: string): number {
-  return Buffer.compare(Buffer.from(left), Buffer.from(right))
 }
 
 /** Reads the rows that {@link AuthTable.change} has written. */

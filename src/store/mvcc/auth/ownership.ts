@@ -1,7 +1,9 @@
 // A user owns a prefix if it holds its personal role, and that role lists the prefix and may read
 // and write exactly it. Prefixes and names are text here.
 
+import { type ByteString, toByteString } from '../../../base/encoding/bytes.js'
 import { type Permission, PermissionType, type Role, type User } from '../../../wire/index.js'
+import { keysOf } from '../key-set.js'
 
 /** The role that holds a user's own permissions and ownerships. */
 export function personalRole(user: string): string {
@@ -24,7 +26,7 @@ export function withValidOwnerships(role: Role): Role {
 }
 
 /** Equal for permissions with the same key and range end. */
-export function rangeIdOf({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string {
+function rangeIdOf({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string {
   return `${key.toString('hex')} ${rangeEnd.toString('hex')}`
 }
 
@@ -67,4 +69,34 @@ export class Ownerships {
 /** Whether a name, key or prefix lies in one of the prefixes. `strictly` excludes the prefix itself. */
 export function isInside(name: string, prefixes: readonly string[], strictly: boolean): boolean {
   return prefixes.some((prefix) => name.startsWith(prefix) && !(strictly && name === prefix))
+}
+
+/** Whether all keys of a valid range lie in one of the prefixes. */
+export function isRangeInside({ key, rangeEnd }: Permission, prefixes: readonly string[]): boolean {
+  const { start, end } = keysOf(key, rangeEnd)
+  if (end === undefined || end <= start) return false
+  return prefixes.some((prefix) => {
+    const keys = keysOfPrefix(prefix)
+    return keys.start <= start && end <= keys.end
+  })
+}
+
+export function keysOfPrefix(prefix: string): { start: ByteString; end: ByteString } {
+  const { key, rangeEnd } = ownerPermission(prefix)
+  return { start: toByteString(key), end: toByteString(rangeEnd) }
+}
+
+/** The part of the auth table that decides what an owner may see and change. */
+export interface AccessView {
+  readonly userNames: readonly string[]
+  readonly roleNames: readonly string[]
+  user(name: string): User | undefined
+  role(name: string): Role | undefined
+  ownedBy(user: string): readonly string[]
+  teamOf(nameOrKey: string | Uint8Array): string | undefined
+}
+
+/** The permissions of all of the user's roles. */
+export function permissionsOfUser(table: AccessView, user: User): Permission[] {
+  return user.roles.flatMap((role) => table.role(role)?.keyPermission ?? [])
 }

@@ -18,6 +18,11 @@ export function rememberRemovedUser(rows: Pick<Stage, 'get' | 'set'>, name: stri
   remember(rows, [crc32c(Buffer.from(name))])
 }
 
+/** An owner's removals stop at half of the row, so that they never push out root's. */
+export function rememberRemovalByOwner(rows: Pick<Stage, 'get' | 'set'>, name: string): void {
+  if (readChecksums(rows).length < maxNames / 2) rememberRemovedUser(rows, name)
+}
+
 /** Adds the names in the row of another state. */
 export function rememberRemovedUsersOf(rows: Pick<Stage, 'get' | 'set'>, row: Buffer): void {
   const added = readChecksums({ get: () => row })

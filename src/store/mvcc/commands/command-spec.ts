@@ -95,7 +95,8 @@ export interface CommandContext {
     readonly isEnabled: boolean
     lacksUser(name: string): boolean
     hasRole(user: string, role: string): boolean
-    change(stage: Stage, request: ChangeAuth): void
+    actorOf(user: string | undefined, bypassesAuth: boolean | undefined): string | undefined
+    change(stage: Stage, request: ChangeAuth, actor: string | undefined): void
     overwrite(stage: Stage, access: Access): string[]
     grantToken(user: string, token: string, notAfterMs?: number): void
   }

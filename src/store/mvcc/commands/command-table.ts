@@ -167,7 +167,8 @@ export const commandTable: CommandTable = {
   },
   changeAuth: {
     since: firstVersion,
-    permissions: root,
+    // The handler bounds a user change by what the user owns.
+    permissions: ({ changeUser }) => [changeUser === undefined ? 'root' : 'user'],
     changesData: false,
     cost: free,
     revision: undefined,

@@ -41,7 +41,11 @@ import {
   StopCorruptMemberResponse,
   type TxnRequest,
 } from '../../../wire/index.js'
-import { rememberRemovedUser, rememberRemovedUsersOf } from '../auth/removed-users.js'
+import {
+  rememberRemovalByOwner,
+  rememberRemovedUser,
+  rememberRemovedUsersOf,
+} from '../auth/removed-users.js'
 import { Rejection } from '../rejection.js'
 import { clusterVersion } from '../release.js'
 import { RevisionGaps } from '../rows/revision-gaps.js'
@@ -239,9 +243,18 @@ export function applySetDowngrade(
   return { response: SetDowngradeResponse.create({ header: header(context) }) }
 }
 
-export function applyChangeAuth(context: CommandContext, request: ChangeAuth): CommandResult {
-  context.auth.change(context.stage, request)
-  const { userDelete, remembersName } = request
+export function applyChangeAuth(
+  context: CommandContext,
+  request: ChangeAuth,
+  command: Command,
+): CommandResult {
+  const actor = context.auth.actorOf(command.header?.user, command.header?.allRights)
+  context.auth.change(context.stage, request, actor)
+  const { userDelete, remembersName, changeUser } = request
+  if (changeUser?.remove) {
+    const remember = actor === undefined ? rememberRemovedUser : rememberRemovalByOwner
+    remember(context.stage, changeUser.name)
+  }
   if (userDelete !== undefined && remembersName) rememberRemovedUser(context.stage, userDelete.name)
   return { response: ChangeAuthResponse.create({ header: header(context) }) }
 }

@@ -25,6 +25,7 @@ const services = [
   'metastore.v1.History',
   'metastore.v1.Keys',
   'metastore.v1.Rules',
+  'metastore.v1.Users',
   'v3electionpb.Election',
   'v3lockpb.Lock',
 ]
