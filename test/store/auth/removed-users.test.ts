@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
-import { rememberRemovedUser } from '../../../src/store/mvcc/auth/removed-users.js'
+import {
+  rememberRemovalByOwner,
+  rememberRemovedUser,
+} from '../../../src/store/mvcc/auth/removed-users.js'
 import { wasUserRemoved } from '../../../src/store/mvcc/index.js'
 import { rejection } from '../../support/requests.js'
 import { StoreCluster } from '../store-cluster.js'
@@ -36,4 +39,15 @@ test('a row in a later format is ignored', () => {
   rememberRemovedUser(rows, 'ann')
   for (const row of rows.values()) row[0]++
   expect(wasUserRemoved(rows, 'ann')).toBe(false)
+})
+
+test("an owner's removals never push out root's", () => {
+  const rows = new Map()
+  rememberRemovedUser(rows, 'ann')
+  for (let at = 0; at < 1000; at++) rememberRemovalByOwner(rows, `${at}`)
+  expect(['ann', '498', '499'].map((name) => wasUserRemoved(rows, name))).toEqual([
+    true,
+    true,
+    false,
+  ])
 })
