@@ -198,6 +198,10 @@ export class Proposer {
     }
     const header = user === undefined ? undefined : CommandHeader.create({ user, authRevision })
     const command = commandOf(init, header)
+    if (init.header?.leaseUser !== undefined) {
+      const { leaseUser, requiredVersion } = init.header
+      command.header = CommandHeader.create({ ...header, leaseUser, requiredVersion })
+    }
     const proposed = this.#propose<Response>(command, options)
     if (refresh === undefined) return proposed
     return proposed.catch((error: unknown) => {

@@ -338,7 +338,7 @@ export interface StorageStatus {
 export interface LeaseUsers {
   /** Needs no quorum unless it names a user. Empty unless some lease has a user. */
   usage(request: GetLeaseUsageRequest, options: CallerOptions): Promise<GetLeaseUsageResponse>
-  /** Revokes some of a user's leases, each in its own entry. Needs the root role. */
+  /** Revokes some of a user's leases, each in its own entry. An owner of its name skips those with keys that it may not write. */
   revoke(
     request: RevokeUserLeasesRequest,
     options: CallerOptions,

@@ -195,7 +195,7 @@ const table: MethodTable = {
     GetClusterStatus: read('users', ['metastore/cluster/status'], { withoutData: true }),
     WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
     CheckUserName: read('root', ['metastore/users/check-name']),
-    RevokeUserLeases: write('root', ['metastore/users/revoke-leases']),
+    RevokeUserLeases: write('users', ['metastore/users/revoke-leases']),
     GetLeaseUsage: read('users', ['metastore/top/leases'], { cost: 'uncounted' }),
     GetPrefixSizes: read('root', ['metastore/top/prefixes'], {
       cost: 'uncounted',

@@ -214,7 +214,7 @@ test('clients without a certificate leave half of the connections to the others'
 
 test('clients without a certificate share one identity until they log in', () => {
   const identity = (address: string, user?: string) =>
-    identityOf(clientOf({ address, certificate: undefined, lacksCertificate: true }, user))
+    identityOf(clientOf({ address, certificate: undefined, lacksCertificate: true }, { user }))
   expect(identity('10.0.0.1:1')).toBe(identity('10.0.0.2:2'))
   expect(identity('10.0.0.1:1', 'ann')).toBe('user ann')
 })

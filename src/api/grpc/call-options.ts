@@ -16,7 +16,7 @@ import type { CallerOptions } from '../../store/store.js'
  */
 export function callOptions(context: CallContext): CallerOptions {
   const { signal, caller, timing, peer } = context
-  return { signal, caller, timing, client: clientOf(peer, caller.user) }
+  return { signal, caller, timing, client: clientOf(peer, caller) }
 }
 
 /** A unary route whose handler receives {@link callOptions}. */

@@ -83,7 +83,7 @@ function charge(context: CallContext, limit: SharedLimit, bytes: number, weight?
   if (peer === inProcessPeer) return
   // Its status may have been sent, and then no listener would release the charge.
   if (signal.aborted) throw signal.reason
-  const identity = identityOf(clientOf(peer, caller.user))
+  const identity = identityOf(clientOf(peer, caller))
   if (!limit.tryTake(identity, bytes, weight)) throw new MetastoreError('too-many-requests')
   context.onEnd(() => limit.release(identity, bytes))
 }

@@ -108,7 +108,10 @@ function senderLimits({ path, kind }: Method, store: Store): SenderLimits {
     anonymousBytes: isLogin || kind === 'bidi-stream' ? generousAnonymousBytes : smallRequestBytes,
     clientOf(sender) {
       if (authenticationError(store, sender) !== undefined) return undefined
-      return clientOf(sender.peer, auth.identify(() => credentialsOf(sender)).user)
+      return clientOf(
+        sender.peer,
+        auth.identify(() => credentialsOf(sender)),
+      )
     },
     rejection(sender) {
       const error = currentRejection(sender)

@@ -1,10 +1,12 @@
 import { type ClientId, connectionOf, programClient } from '../../base/budgets/fair-queue.js'
+import type { Caller } from '../../base/caller.js'
 import type { Peer } from './call-context.js'
 import { inProcessPeer } from './in-process-peer.js'
 
 interface Named {
   readonly connection: string
   readonly user: string | undefined
+  readonly team: string | undefined
   readonly client: ClientId
 }
 
@@ -12,14 +14,16 @@ interface Named {
 const names = new WeakMap<Peer, Named>()
 let unnamedConnections = 0
 
-/** A client is a connection. Its identity is its user, or else its certificate name. */
-export function clientOf(peer: Peer, user: string | undefined): ClientId {
+/** A client is a connection. Its identity is its team, or else its user, or else its certificate name. */
+export function clientOf(peer: Peer, caller: Caller | undefined): ClientId {
+  const user = caller?.user
+  const team = caller?.team
   const last = names.get(peer)
-  if (last !== undefined && last.user === user) return last.client
+  if (last !== undefined && last.user === user && last.team === team) return last.client
   const connection = last?.connection ?? connectionName(peer)
-  const identity = identityName(peer, user)
+  const identity = team === undefined ? identityName(peer, user) : `team ${team}`
   const client = identity === undefined ? connection : connectionOf(identity, connection)
-  names.set(peer, { connection, user, client })
+  names.set(peer, { connection, user, team, client })
   return client
 }
 

@@ -113,7 +113,7 @@ export abstract class ServerCall
   }
 
   protected get client(): ClientId {
-    return clientOf(this.peer, this.#caller?.user)
+    return clientOf(this.peer, this.#caller)
   }
 
   protected get isLost(): boolean {

@@ -1,4 +1,6 @@
-import { hasCode } from '../../base/errors/errors.js'
+import type { Caller } from '../../base/caller.js'
+import { toByteString } from '../../base/encoding/bytes.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import {
   CommandHeader,
   type GetLeaseUsageRequest,
@@ -13,6 +15,7 @@ import type { StoreContext } from '../context.js'
 import { hasLeaseLimit } from '../mvcc/index.js'
 import { chargesVersion } from '../mvcc/release.js'
 import { internalHeader } from '../proposal-rules/headers.js'
+import { refreshed } from '../proposer.js'
 import type { CallerOptions, LeaseUsers } from '../store.js'
 
 const defaultListed = 20
@@ -20,6 +23,9 @@ const defaultListed = 20
 const maxRevokedPerRequest = 1000
 /** Leases and their keys in one batch. Another write waits for at most one, which takes a few milliseconds. */
 const batchWeight = 200
+
+/** A lease is `gone` even if another user has taken its ID. */
+type Outcome = 'revoked' | 'gone' | 'denied'
 
 type Parts = Pick<
   StoreContext,
@@ -58,18 +64,48 @@ export class LeaseUserService implements LeaseUsers {
     options: CallerOptions,
   ): Promise<RevokeUserLeasesResponse> {
     const { state, node, headers, backgroundTurn } = this.#parts
-    const { auth, leases } = state.keyValues
+    const { leases } = state.keyValues
     await node.readIndex(options)
-    auth.require(options.caller, 'root')
-    const ids = leases.idsOf(user).values().take(maxRevokedPerRequest).toArray()
-    let revoked = 0
+    const revoker = { ...options, caller: this.#revokerOf(user, refreshed(options.caller)) }
+    const counts: Record<Outcome, number> = { revoked: 0, gone: 0, denied: 0 }
+    const ids: bigint[] = []
+    for (const id of leases.idsOf(user)) {
+      if (ids.length === maxRevokedPerRequest) break
+      if (this.#mayRevoke(revoker.caller, id)) ids.push(id)
+      else if (++counts.denied % batchWeight === 0) await backgroundTurn()
+    }
     for (const batch of this.#batchesOf(ids)) {
-      const outcomes = await Promise.all(batch.map((id) => this.#revokeOne(id, user, options)))
-      revoked += outcomes.filter(Boolean).length
+      const outcomes = await Promise.all(batch.map((id) => this.#revokeOne(id, user, revoker)))
+      for (const outcome of outcomes) counts[outcome]++
       await backgroundTurn()
     }
-    const remaining = leases.idsOf(user).size
+    const { revoked, denied } = counts
+    const remaining = Math.max(0, leases.idsOf(user).size - denied)
     return RevokeUserLeasesResponse.create({ header: headers.now(), revoked, remaining })
+  }
+
+  /**
+   * An owner revokes as itself, so that apply checks each lease's keys. Root is authorized already,
+   * and stays the author in the history.
+   * @throws MetastoreError unless the caller is root or an owner of the name
+   */
+  #revokerOf(user: string, caller: Caller): Caller {
+    const { auth } = this.#parts.state.keyValues
+    auth.require(caller, { ownerOf: toByteString(Buffer.from(user)), strictly: true })
+    if (!auth.maySeeUser(caller, user)) throw new MetastoreError('permission-denied')
+    const isRoot = auth.actorOf(caller.user, caller.bypassesAuth) === undefined
+    return isRoot ? { ...caller, bypassesAuth: true } : caller
+  }
+
+  /** Keeps denials out of the log. */
+  #mayRevoke(caller: Caller, lease: bigint): boolean {
+    try {
+      this.#parts.state.keyValues.auth.require(caller, { lease, leaseAccess: 'write' })
+      return true
+    } catch (error) {
+      if (hasCode(error, 'permission-denied')) return false
+      throw error
+    }
   }
 
   *#batchesOf(ids: readonly bigint[]): Generator<bigint[], void> {
@@ -86,21 +122,19 @@ export class LeaseUserService implements LeaseUsers {
     if (batch.length > 0) yield batch
   }
 
-  /** Returns false if the lease has gone meanwhile, even if another user has taken its ID. */
-  async #revokeOne(id: bigint, leaseUser: string, options: CallerOptions): Promise<boolean> {
+  async #revokeOne(id: bigint, leaseUser: string, options: CallerOptions): Promise<Outcome> {
     const header = CommandHeader.create({
       ...internalHeader,
       leaseUser,
       requiredVersion: chargesVersion,
     })
     const command = { header, leaseRevoke: LeaseRevokeRequest.create({ id }) }
-    // The caller is authorized already, and stays the author in the history.
-    const caller = { ...options.caller, bypassesAuth: true }
     try {
-      await this.#parts.proposer.propose(command, { ...options, caller })
-      return true
+      await this.#parts.proposer.propose(command, options)
+      return 'revoked'
     } catch (error) {
-      if (hasCode(error, 'lease-not-found')) return false
+      if (hasCode(error, 'lease-not-found')) return 'gone'
+      if (hasCode(error, 'permission-denied')) return 'denied'
       throw error
     }
   }

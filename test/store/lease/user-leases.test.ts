@@ -3,6 +3,7 @@ import { anonymous, asProgram } from '../../../src/base/caller.js'
 import { pause } from '../../../src/base/time/clock.js'
 import { MemoryEngine } from '../../../src/store/engine/index.js'
 import { KeyValueState, thisRelease } from '../../../src/store/mvcc/index.js'
+import { LeaseTable } from '../../../src/store/mvcc/tables/lease-table.js'
 import { Proposer } from '../../../src/store/proposer.js'
 import { Command, CommandHeader } from '../../../src/wire/index.js'
 import { bytes, rejection } from '../../support/requests.js'
@@ -198,6 +199,113 @@ test("a deleted user's leases stay, count for its name, and are revoked in batch
   expect(mostAhead).toBe(199)
   expect(await cluster.wait(revoke())).toMatchObject({ revoked: 100, remaining: 0 })
   expect(leader.storageStatus().leases).toBe(1)
+})
+
+/** Ann owns `t/`. She has added `t/1` and `t/sub/lead`, who owns `t/sub/` and has added `t/sub/2`. */
+async function startTeam(limit: number) {
+  const setup = await start(quotaFor(limit))
+  const { cluster, leader } = setup
+  const changeUser = (actor: string, request: object) =>
+    cluster.wait(leader.auth.changeUser(request, as(actor)))
+  const add = (actor: string, name: string, own: string[] = []) =>
+    changeUser(actor, { name, create: true, noPassword: true, own })
+  await changeUser('root', { name: 'ann', own: ['t/'] })
+  await add('ann', 't/1')
+  await add('ann', 't/sub/lead', ['t/sub/'])
+  await add('t/sub/lead', 't/sub/2')
+  await cluster.settled()
+  const revoke = (actor: string, user: string) =>
+    cluster.wait(leader.auth.leases.revoke({ user }, as(actor)))
+  return { ...setup, changeUser, add, revoke }
+}
+
+test("an owner's users share one limit, which replacing or nesting them does not raise", async () => {
+  await using setup = await startTeam(5)
+  const { cluster, take, add, changeUser, revoke } = setup
+  expect(await take('t/1', 3)).toEqual({ ok: 3 })
+  expect(await take('t/sub/2', 9)).toEqual({ ok: 2, 'too-many-leases': 7 })
+  await changeUser('ann', { name: 't/1', remove: true })
+  await add('ann', 't/3')
+  await add('root', 't/by-root')
+  await cluster.settled()
+  expect(await take('t/3', 3)).toEqual({ 'too-many-leases': 3 })
+  expect(await take('ann', 5)).toEqual({ ok: 5 })
+  expect(await revoke('ann', 't/1')).toMatchObject({ revoked: 3, remaining: 0 })
+  expect(await take('t/3', 6)).toEqual({ ok: 3, 'too-many-leases': 3 })
+  expect(await take('t/by-root', 6)).toEqual({ ok: 5, 'too-many-leases': 1 })
+  await cluster.settled()
+  const hashes = await cluster.wait(Promise.all(cluster.all().map((store) => store.hash())))
+  expect(new Set(hashes.map(({ hash }) => hash)).size).toBe(1)
+})
+
+test('a member that has restored a snapshot counts the same leases for a team', () => {
+  const leases = new LeaseTable()
+  const lease = (id: bigint, user: string) => ({ id, user, ttlSeconds: 5 })
+  leases.replace([lease(1n, 't/a'), lease(2n, 't/b/c'), lease(3n, 'tt/a')])
+  expect(leases.countUnder('t/')).toBe(2)
+  leases.replace([lease(1n, 't/a')])
+  expect(leases.countUnder('t/')).toBe(1)
+})
+
+test('an owner sees and revokes only the leases of ordinary users inside her prefix', async () => {
+  await using setup = await startTeam(5)
+  const { change, take, usage, add, revoke } = setup
+  await add('root', 't/admin')
+  await change({ userGrantRole: { user: 't/admin', role: 'root' } })
+  for (const user of ['ann', 'bob', 't/1', 't/admin', 't/sub/2']) await take(user, 1)
+  const namesSeenBy = async (viewer: string) => (await usage(viewer)).map(({ user }) => user)
+  expect(await namesSeenBy('ann')).toEqual(['ann', 't/1', 't/sub/2'])
+  expect(await namesSeenBy('t/sub/lead')).toEqual(['t/sub/2'])
+  expect(await namesSeenBy('t/1')).toEqual(['t/1'])
+  for (const [actor, user] of [
+    ['ann', 'bob'],
+    ['ann', 't/admin'],
+    ['t/sub/lead', 't/1'],
+    ['t/1', 't/1'],
+  ]) {
+    expect(await rejection(revoke(actor, user))).toBe('permission-denied')
+  }
+})
+
+test('an owner skips a lease with a key outside her access, even one attached at the last moment', async () => {
+  await using setup = await startTeam(5)
+  const { cluster, leader, revoke } = setup
+  for (const id of [2n, 3n, 4n]) await cluster.wait(leader.leaseGrant({ id, ttl: 600 }, as('t/1')))
+  await cluster.wait(leader.put({ key: bytes('t/key'), lease: 2n }))
+  await cluster.wait(leader.put({ key: bytes('other'), lease: 3n }))
+  const { propose } = Proposer.prototype
+  const proposed = []
+  using _ = vi.spyOn(Proposer.prototype, 'propose').mockImplementation(function (
+    this: Proposer,
+    command,
+    options,
+  ) {
+    const id = command.leaseRevoke?.id
+    if (id !== undefined) proposed.push(id)
+    if (id === 4n) void leader.put({ key: bytes('other/late'), lease: id })
+    return propose.call(this, command, options)
+  })
+  expect(await revoke('ann', 't/1')).toMatchObject({ revoked: 1, remaining: 0 })
+  expect(proposed).toEqual([2n, 4n])
+  const { kvs } = await cluster.wait(leader.range({ key: bytes('a'), rangeEnd: bytes('z') }))
+  expect(kvs.map(({ key }) => String(key))).toEqual(['other', 'other/late'])
+})
+
+test("an owner's revocation spares a lease whose ID another user has taken meanwhile", async () => {
+  await using setup = await startTeam(5)
+  const { cluster, leader, revoke } = setup
+  await cluster.wait(leader.leaseGrant({ id: 2n, ttl: 600 }, as('t/1')))
+  const { propose } = Proposer.prototype
+  using _ = vi.spyOn(Proposer.prototype, 'propose').mockImplementationOnce(async function (
+    this: Proposer,
+    ...args
+  ) {
+    await leader.leaseRevoke({ id: 2n })
+    await leader.leaseGrant({ id: 2n, ttl: 600 }, as('bob'))
+    return propose.apply(this, args)
+  })
+  expect(await revoke('ann', 't/1')).toMatchObject({ revoked: 0, remaining: 0 })
+  expect(await setup.usage('bob')).toMatchObject([{ leases: 1 }])
 })
 
 test('apply records a user only if the entry says so, and decides at its own position', async () => {

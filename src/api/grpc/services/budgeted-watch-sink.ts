@@ -79,7 +79,7 @@ export class BudgetedWatchSink implements ResponseSink<WatchResponse> {
   #reset(): void {
     const { signal, peer, caller } = this.#context
     if (signal.aborted) return
-    this.#memory.reportReset(clientOf(peer, caller.user))
+    this.#memory.reportReset(clientOf(peer, caller))
     this.#context.discard()
   }
 

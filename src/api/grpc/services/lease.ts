@@ -66,7 +66,7 @@ class Renewals {
     shared: SharedLimit,
   ) {
     this.#shared = shared
-    this.#identity = identityOf(clientOf(context.peer, context.caller.user))
+    this.#identity = identityOf(clientOf(context.peer, context.caller))
     this.#store = store
     this.#context = context
     this.#sink = new PacedSink(sink, context.signal)

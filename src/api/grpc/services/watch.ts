@@ -47,7 +47,7 @@ async function watch(
   const { caller, peer } = context
   let wantsProgress = false
   const listener = withEtcd3Release(paced, context, () => wantsProgress)
-  const watches = store.watch(listener, { caller, client: clientOf(peer, caller.user) })
+  const watches = store.watch(listener, { caller, client: clientOf(peer, caller) })
   const unread = requests[Symbol.asyncIterator]()
   let served = 0
   /** Not in the loop, which would keep the latest request and its keys while the stream is idle. */

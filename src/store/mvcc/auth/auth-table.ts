@@ -270,7 +270,10 @@ export class AuthTable {
   /** Whether the caller may learn what this user holds. Like {@link mayRead}, it does not check the token. */
   maySeeUser({ user, bypassesAuth }: Caller, name: string): boolean {
     if (!this.#enabled || bypassesAuth === true || this.hasRole(user, root)) return true
-    return user === name && this.#users.has(name)
+    if (user === name && this.#users.has(name)) return true
+    return (
+      user !== undefined && !this.hasRole(name, root) && isInside(name, this.ownedBy(user), true)
+    )
   }
 
   /** @throws MetastoreError if the caller presented an invalid or stale token */

@@ -95,6 +95,7 @@ export interface CommandContext {
     readonly isEnabled: boolean
     lacksUser(name: string): boolean
     hasRole(user: string, role: string): boolean
+    teamOfUser(name: string): string | undefined
     actorOf(user: string | undefined, bypassesAuth: boolean | undefined): string | undefined
     change(stage: Stage, request: ChangeAuth, actor: string | undefined): void
     overwrite(stage: Stage, access: Access): string[]

@@ -3,8 +3,8 @@ import { Rejection } from '../rejection.js'
 import type { CommandContext } from './command-spec.js'
 
 interface Tables {
-  readonly auth: Pick<CommandContext['auth'], 'isEnabled' | 'lacksUser' | 'hasRole'>
-  readonly leases: Pick<CommandContext['leases'], 'idsOf'>
+  readonly auth: Pick<CommandContext['auth'], 'isEnabled' | 'lacksUser' | 'hasRole' | 'teamOfUser'>
+  readonly leases: Pick<CommandContext['leases'], 'idsOf' | 'countUnder'>
 }
 
 /** Whether a limit applies to the user's leases. */
@@ -20,7 +20,16 @@ export function rejectionOfLease(
 ): Rejection | undefined {
   // A certificate or an external JWT outlives its user, and the proposer may have been behind.
   if (auth.lacksUser(user)) return new Rejection('permission-denied')
-  if (limit === 0 || leases.idsOf(user).size < limit || !hasLeaseLimit(auth, user)) return undefined
+  if (limit === 0 || !hasLeaseLimit(auth, user)) return undefined
+  // By name, so that an owner gains nothing by replacing users.
+  const team = auth.teamOfUser(user)
+  if ((team === undefined ? leases.idsOf(user).size : leases.countUnder(team)) < limit) return
+  if (team !== undefined) {
+    return new Rejection(
+      'too-many-leases',
+      `the users under ${quote(team)}, including removed ones, have reached their shared limit of ${limit} leases: reuse a lease, or revoke unused ones; an owner can see who has them (metastore top), and revoke a user's leases and delete their keys (metastore user remove --only-leases NAME)`,
+    )
+  }
   const operand = `${user.startsWith('-') ? '-- ' : ''}${shellWord(user)}`
   return new Rejection(
     'too-many-leases',

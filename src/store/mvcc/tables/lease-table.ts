@@ -45,6 +45,8 @@ export interface LeaseListener {
 export class LeaseTable {
   readonly #leases = new Map<bigint, Lease>()
   readonly #holders = new Map<string, Holder>()
+  /** The results of {@link countUnder}, kept up to date. */
+  readonly #prefixCounts = new Map<string, number>()
   #userBytes = 0
   #listener: LeaseListener | undefined
 
@@ -60,6 +62,7 @@ export class LeaseTable {
   replace(leases: readonly Lease[]): void {
     this.#leases.clear()
     this.#holders.clear()
+    this.#prefixCounts.clear()
     this.#userBytes = 0
     this.#listener?.clear()
     for (const lease of leases) this.grant(lease)
@@ -85,6 +88,15 @@ export class LeaseTable {
   /** A live view. The order differs between members, so apply must not depend on it. */
   idsOf(user: string): ReadonlySet<bigint> {
     return this.#holders.get(user)?.ids ?? noIds
+  }
+
+  /** Counts the leases of all users whose names begin with `prefix`, which ends with `/`. */
+  countUnder(prefix: string): number {
+    return this.#prefixCounts.getOrInsertComputed(prefix, () =>
+      this.#holders
+        .values()
+        .reduce((sum, { user, ids }) => (user.startsWith(prefix) ? sum + ids.size : sum), 0),
+    )
   }
 
   /** The size of the user names in all lease rows. */
@@ -127,6 +139,7 @@ export class LeaseTable {
     const holder = this.#holders.get(user) ?? { user, ids: new Set() }
     this.#holders.set(holder.user, holder)
     holder.ids.add(id)
+    this.#count(user, 1)
     this.#userBytes += Buffer.byteLength(user)
     return holder.user
   }
@@ -135,7 +148,17 @@ export class LeaseTable {
     const ids = this.#holders.get(user)?.ids
     ids?.delete(id)
     if (ids?.size === 0) this.#holders.delete(user)
+    this.#count(user, -1)
     this.#userBytes -= Buffer.byteLength(user)
+  }
+
+  #count(user: string, change: 1 | -1): void {
+    if (this.#prefixCounts.size === 0) return
+    for (let at = user.indexOf('/'); at !== -1; at = user.indexOf('/', at + 1)) {
+      const prefix = user.slice(0, at + 1)
+      const count = this.#prefixCounts.get(prefix)
+      if (count !== undefined) this.#prefixCounts.set(prefix, count + change)
+    }
   }
 }
 
