@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { anonymous } from '../../src/base/caller.js'
 import { connect } from '../../src/client/index.js'
+import { Permission } from '../../src/wire/index.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
 import { grant, turnOnAuth } from '../support/users.js'
 import { launchBrowser, logIn, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
@@ -127,6 +129,36 @@ test('a draft survives a revoked token and disabling authentication', async () =
   await store.auth.change({ disable: {} })
   await passTimeUntil(page.locator('.head', { hasNotText: 'Log out' }))
   expect(await value.innerText()).toBe('x1')
+})
+
+test('an owner sees her team and her prefix, and root is warned about a login that she set', async () => {
+  await using served = await serveKeys({ 'shop/prod/a': '1', 'shop/b': '2' }, '--bcrypt-cost=4')
+  const { store } = served.member
+  await turnOnAuth(store)
+  await store.auth.changeUser({ name: 'ann', own: ['shop/'] })
+  await store.auth.changeUser({ name: 'outsider', create: true, noPassword: true })
+  const read = Permission.create({ key: Buffer.from('shop/b') })
+  await store.auth.changeUser(
+    { name: 'shop/ci', create: true, password: 'p', grant: [read] },
+    { caller: { ...anonymous, user: 'ann' } },
+  )
+  await using visitor = await visit(browser, `${served.url}/#/users`)
+  const { page } = visitor
+  await logIn(page, 'ann', 'hers')
+  await page.getByText('owns shop/').waitFor()
+  await page.getByText('read shop/b').waitFor()
+  expect(await page.getByText('outsider').count()).toBe(0)
+  expect(await button(page, 'New user').count()).toBe(0)
+  await page.getByRole('link', { name: 'Top' }).click()
+  await page.getByRole('link', { name: 'shop/', exact: true }).click()
+  await page.getByRole('link', { name: 'shop/prod/' }).waitFor()
+  await page.getByRole('link', { name: 'Users' }).click()
+  await button(page, 'Log out').click()
+  await logIn(page, 'root', 'secret')
+  await page.getByText('login set by the owners of shop/').waitFor()
+  await button(page, 'Edit user shop/ci').click()
+  await page.getByRole('checkbox', { name: 'a', exact: true }).click()
+  await page.getByText("may know this user's login").waitFor()
 })
 
 test('a restricted user searches every readable prefix, range and key, once each', async () => {

@@ -63,6 +63,7 @@ export function Clients({ prefix }: { readonly prefix: Bytes }) {
       columns={columns}
       selection={prefix}
       intervalMs={intervalMs}
+      forbidden={<p class="quiet">Log in as a user with the root role to see clients.</p>}
       read={(order, signal) => readClients(server, prefix, order, signal)}
     >
       {(activity, ranked) => (

@@ -3,6 +3,7 @@ import { formatBytes, formatCount, formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
+import { OwnedPrefixes } from './owned-prefixes.js'
 import { BarTable, type Column, Ranking } from './ranking.js'
 import { type PrefixSize, type PrefixSizes, readSizes, type SizeOrder, sum } from './top-store.js'
 
@@ -44,6 +45,7 @@ export function Prefixes({ prefix }: { readonly prefix: Bytes }) {
       columns={columns}
       selection={prefix}
       intervalMs={intervalMs}
+      forbidden={<OwnedPrefixes />}
       read={(order, signal) => readSizes(server, prefix, order, signal)}
     >
       {(sizes, ranked) => (

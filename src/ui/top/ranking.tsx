@@ -19,6 +19,8 @@ export interface RankingProps<Order, Row, Result> {
   readonly selection: string
   readonly intervalMs: number
   readonly read: (order: Order, signal: AbortSignal) => Promise<Result>
+  /** Shown if the user lacks permission. */
+  readonly forbidden: ComponentChildren
   readonly children: (result: Result, ranked: Column<Order, Row>) => ComponentChildren
 }
 
@@ -49,9 +51,9 @@ export function Ranking<Order, Row, Result>(props: RankingProps<Order, Row, Resu
 }
 
 function Polled<Order, Row, Result>({
-  title,
   intervalMs,
   read,
+  forbidden,
   children,
   ranked,
 }: RankingProps<Order, Row, Result> & { readonly ranked: Column<Order, Row> }) {
@@ -70,11 +72,7 @@ function Polled<Order, Row, Result>({
   useLayoutEffect(() => {
     if (document.activeElement === document.body) focused?.focus({ preventScroll: true })
   })
-  if (error instanceof CallError && error.isForbidden) {
-    return (
-      <p class="quiet">{`Log in as a user with the root role to see ${title.toLowerCase()}.`}</p>
-    )
-  }
+  if (error instanceof CallError && error.isForbidden) return <>{forbidden}</>
   return (
     <>
       {error !== undefined && (

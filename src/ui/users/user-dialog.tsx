@@ -1,5 +1,6 @@
 import { useRef, useState } from 'preact/hooks'
 import { shellWord } from '../../base/encoding/quoting.js'
+import { type Bytes, shown } from '../base/bytes.js'
 import type { Question } from '../base/confirmation.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCounted } from '../base/format.js'
@@ -82,20 +83,30 @@ interface UserDialogProps extends ChangingProps {
   readonly user: User
   /** The names of all roles. */
   readonly roles: readonly string[]
+  /** The prefix whose owners have set the user's login. */
+  readonly ownerPrefix: Bytes | undefined
 }
 
 export function UserDialog({
   user: { name, roles: own },
   roles,
+  ownerPrefix,
   onChanged,
   onClose,
 }: UserDialogProps) {
   const { change, revoke, said } = useChange(onChanged)
   const [password, setPassword] = useState('')
-  const grantRoot = {
-    title: `Grant role root to ${name}?`,
-    consequence: `${name} will have full access to all keys, users and members.`,
-    action: 'Grant root',
+  const grantQuestion = (role: string): Question | undefined => {
+    const consequence = [
+      role === 'root' && `${name} will have full access to all keys, users and members.`,
+      ownerPrefix !== undefined &&
+        `The owners of ${shown(ownerPrefix)} may know this user's login, and would gain the same access.`,
+    ]
+      .filter(Boolean)
+      .join(' ')
+    if (consequence === '') return undefined
+    const action = role === 'root' ? 'Grant root' : 'Grant role'
+    return { title: `Grant role ${role} to ${name}?`, consequence, action }
   }
   const setRole = (role: string, isGranted: boolean) =>
     isGranted
@@ -103,7 +114,7 @@ export function UserDialog({
           'user/grant',
           { user: name, role },
           `Granted role ${role} to ${name}.`,
-          role === 'root' ? grantRoot : undefined,
+          grantQuestion(role),
         )
       : revoke(
           'user/revoke',

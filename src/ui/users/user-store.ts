@@ -65,15 +65,18 @@ async function readUsers(server: Server): Promise<User[]> {
 }
 
 async function readRole(server: Server, role: string): Promise<Role> {
-  const { perm = [] } = await server.call<{
-    perm?: { permType?: Permission['access']; key?: string; range_end?: string }[]
-  }>('auth/role/get', { role })
-  const permissions = perm.map(({ permType = 'READ', key, range_end }) => ({
-    access: permType,
-    key: fromBase64(key),
-    end: fromBase64(range_end),
-  }))
-  return { name: role, permissions }
+  const { perm = [] } = await server.call<{ perm?: PermissionJson[] }>('auth/role/get', { role })
+  return { name: role, permissions: perm.map(permissionOf) }
+}
+
+export interface PermissionJson {
+  readonly permType?: Permission['access']
+  readonly key?: string
+  readonly range_end?: string
+}
+
+export function permissionOf({ permType = 'READ', key, range_end }: PermissionJson): Permission {
+  return { access: permType, key: fromBase64(key), end: fromBase64(range_end) }
 }
 
 /** Returns the request that adds to a role's access. On its own, a grant replaces that to the same keys. */

@@ -1,10 +1,12 @@
 import { useState } from 'preact/hooks'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { Ownership } from './ownership.js'
 import { PermissionText } from './permission-text.js'
 import { RoleDialog } from './role-dialog.js'
 import { NewDialog, UserDialog } from './user-dialog.js'
-import { type Access, type Role, readAccess, type User } from './user-store.js'
+import { type ListedUser, listUsers } from './user-list.js'
+import { type Access, type Role, readAccess } from './user-store.js'
 
 /** The open dialog. An empty name creates a new entry. */
 interface Opened {
@@ -19,10 +21,14 @@ export function Users() {
 
 function UsersAndRoles() {
   const { server, mayEdit } = useSurroundings()
-  const { value, error, reload } = useLoaded(() => readAccess(server), [server])
+  const { value, error, reload } = useLoaded(async () => {
+    const [access, listed] = await Promise.all([readAccess(server), listUsers(server)])
+    return { ...access, listed }
+  }, [server])
   const [opened, setOpened] = useState<Opened>()
   if (value === undefined) return error === undefined ? null : <p class="hint">{error.message}</p>
-  const { users, roles, isManager } = value
+  const { users, roles, isManager, listed } = value
+  const rolesOf = new Map(users.map((user) => [user.name, user.roles]))
   const onOpen = mayEdit && isManager ? setOpened : undefined
   return (
     <>
@@ -33,10 +39,10 @@ function UsersAndRoles() {
       <div class="columns">
         <section class="card">
           <CardHead title="Users" kind="user" onOpen={onOpen} />
-          {users.length === 0 && <p class="quiet">No users.</p>}
+          {listed.length === 0 && <p class="quiet">No users.</p>}
           <dl>
-            {users.map((user) => (
-              <UserRow key={user.name} user={user} onOpen={onOpen} />
+            {listed.map((user) => (
+              <UserRow key={user.name} user={user} roles={rolesOf.get(user.name)} onOpen={onOpen} />
             ))}
           </dl>
         </section>
@@ -65,7 +71,7 @@ function UsersAndRoles() {
 
 interface OpenedDialogProps {
   readonly opened: Opened
-  readonly access: Access
+  readonly access: Access & { readonly listed: readonly ListedUser[] }
   onOpen(opened: Opened): void
   onChanged(): void
   onClose(): void
@@ -84,7 +90,14 @@ function OpenedDialog({ opened, access, onOpen, onChanged, onClose }: OpenedDial
     const user = access.users.find((each) => each.name === name) ?? { name, roles: [] }
     const roles = [...new Set(['root', ...access.roles.map((role) => role.name)])]
     return (
-      <UserDialog key={name} user={user} roles={roles} onChanged={onChanged} onClose={onClose} />
+      <UserDialog
+        key={name}
+        user={user}
+        roles={roles}
+        ownerPrefix={access.listed.find((each) => each.name === name)?.ownerPrefix}
+        onChanged={onChanged}
+        onClose={onClose}
+      />
     )
   }
   const role = access.roles.find((each) => each.name === name) ?? { name, permissions: [] }
@@ -172,16 +185,28 @@ function Name({ kind, name, onOpen }: OpenerProps & Opened) {
   )
 }
 
-function UserRow({ user: { name, roles }, onOpen }: OpenerProps & { readonly user: User }) {
+interface UserRowProps extends OpenerProps {
+  readonly user: ListedUser
+  /** Undefined if the current user may not see them. The row then shows the permissions instead. */
+  readonly roles: readonly string[] | undefined
+}
+
+function UserRow({ user, roles, onOpen }: UserRowProps) {
+  const { name, permissions } = user
   return (
     <div>
       <Name kind="user" name={name} onOpen={onOpen} />
       <dd>
-        {roles.map((role) => (
+        {roles?.map((role) => (
           <span key={role} class={role === 'root' ? 'tag strong' : 'tag'}>
             {role}
           </span>
         ))}
+        <Ownership user={user} />
+        {roles === undefined &&
+          permissions.map((permission) => (
+            <PermissionText key={Object.values(permission).join(' ')} permission={permission} />
+          ))}
       </dd>
     </div>
   )
