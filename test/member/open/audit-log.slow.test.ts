@@ -240,6 +240,26 @@ test('logs changes of rules without the text of a schema, and the writes that th
   ])
 })
 
+test('logs what a change of a user gives and takes, but not its password', async () => {
+  const { server, post, closeAndRead } = await start({})
+  await using _server = server
+  const change = (request: object) => post('metastore/users/change', { name: 'ann', ...request })
+  const perm = { permType: 'WRITE', key: 'b/', range_end: 'b0' }
+  const issuer = 'https://ci.example'
+  await change({ create: true, password: 'secret', own: ['a/'], grant: [perm] })
+  await change({ disown: ['a/'], revoke: [perm], trust_team: true })
+  await change({ binding: { issuer, claims: [{ name: 'ref', value: 'main' }] } })
+  await change({ remove: true })
+  const line = { action: 'Users.Change', user: 'ann' }
+  const logged = [{ permission: 'write', key: 'b/', rangeEnd: 'b0' }]
+  expect(await closeAndRead()).toMatchObject([
+    { ...line, outcome: 'ok', operation: 'create', login: 'password', own: ['a/'], grant: logged },
+    { ...line, operation: 'update', disown: ['a/'], revoke: logged, trustTeam: true },
+    { ...line, login: 'token', issuer, claims: ['ref=main'] },
+    { ...line, operation: 'remove' },
+  ])
+})
+
 test('the file may be in a new data directory, and is appended to after a restart', async () => {
   const options = { dataDirectory: folder, engine: 'memory' } as const
   for (const revisions of [[2], [2, 3]]) {

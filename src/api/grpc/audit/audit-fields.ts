@@ -8,6 +8,7 @@ import { toHexId } from '../../../base/ids.js'
 import { digestOfSchema } from '../../../store/index.js'
 import type {
   ChangeRuleRequest,
+  ChangeUserRequest,
   KeyChange,
   LeaderKey,
   Permission,
@@ -21,6 +22,7 @@ export type AuditFields = Record<string, unknown>
 
 export const maxNameBytes = 512
 const maxListItems = 128
+const permissionNames = ['read', 'write', 'readwrite']
 
 interface KeyRange {
   readonly key?: Uint8Array | undefined
@@ -92,7 +94,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     keys: keys.items.length > 0 ? keys.items : undefined,
     omittedKeys: keys.omitted || undefined,
     ...namesOf(action, request, leader),
-    permission: request.perm && ['read', 'write', 'readwrite'][request.perm.permType],
+    permission: request.perm && permissionNames[request.perm.permType],
     lease: hexOf(isLease ? id : (request.lease ?? leader?.lease)),
     ttl: response.ttl,
     targetMember: hexOf(
@@ -103,6 +105,7 @@ export function auditFields(action: string, given: unknown, result: unknown): Au
     alarm: request.alarm === undefined ? undefined : ['none', 'nospace', 'corrupt'][request.alarm],
     operation: operations[action]?.[request.action ?? 0],
     ...(action === 'Rules.Change' ? ruleFields(given ?? {}) : undefined),
+    ...(action === 'Users.Change' && given ? userFields(given) : undefined),
     partition: request.partition,
     partitions: request.partitions,
     settings: request.config && listOf(request.config, ({ name }) => name),
@@ -133,7 +136,9 @@ const ruleChanges = {
 } as const
 
 /** A schema can contain values, so only its digest is logged. */
-function ruleFields(request: Partial<ChangeRuleRequest>): AuditFields {
+function ruleFields(given: Partial<ChangeRuleRequest>): AuditFields {
+  const { setExpandingSchema: expanding } = given
+  const request = expanding ? { ...given, setSchema: { ...expanding, expands: true } } : given
   const { setSchema, setQuota } = request
   const kinds = Object.keys(ruleChanges) as (keyof typeof ruleChanges)[]
   const kind = kinds.find((each) => request[each])
@@ -143,6 +148,46 @@ function ruleFields(request: Partial<ChangeRuleRequest>): AuditFields {
     quotaBytes: setQuota?.bytes || undefined,
     writesPerSecond: setQuota?.writesPerSecond || undefined,
   }
+}
+
+/** Of a password, only that it was set. A binding's claims are no secret: a token must be signed. */
+function userFields(request: Partial<ChangeUserRequest>): AuditFields {
+  const { create, remove, binding, grant, revoke, own, disown } = request
+  const permissions = (list: readonly Permission[] = []) =>
+    list.length === 0
+      ? undefined
+      : list.slice(0, maxListItems).map(({ permType, key, rangeEnd }) => ({
+          permission: permissionNames[permType],
+          ...rangeFields({ key, rangeEnd }),
+        }))
+  const prefixes = (list: readonly string[] = []) =>
+    list.length === 0 ? undefined : listOf(list, (prefix) => prefix)
+  return {
+    operation: remove ? 'remove' : create ? 'create' : 'update',
+    login: loginOf(request),
+    issuer: binding && abridge(binding.issuer, maxNameBytes),
+    claims: binding && listOf(binding.claims, ({ name, value }) => `${name}=${value}`),
+    grant: permissions(grant),
+    revoke: permissions(revoke),
+    own: prefixes(own),
+    disown: prefixes(disown),
+    trustTeam: request.trustTeam || undefined,
+  }
+}
+
+function loginOf({
+  password,
+  noPassword,
+  binding,
+}: Partial<ChangeUserRequest>): string | undefined {
+  if (binding !== undefined) return 'token'
+  if (password !== undefined) return 'password'
+  return noPassword === undefined ? undefined : 'certificate'
+}
+
+function rangeFields({ key, rangeEnd }: KeyRange): AuditFields {
+  const end = rangeEnd?.length ? bytesFields('rangeEnd', rangeEnd) : undefined
+  return { ...(key && bytesFields('key', key)), ...end }
 }
 
 function rangesOf(request: Request, ownKey: Uint8Array | undefined): readonly KeyRange[] {
@@ -183,12 +228,9 @@ class KeyList {
     this.#maxItems = maxItems
   }
 
-  add({ key, rangeEnd }: KeyRange, op?: string): void {
+  add(range: KeyRange, op?: string): void {
     if (this.items.length === this.#maxItems) this.omitted++
-    else {
-      const end = rangeEnd?.length ? bytesFields('rangeEnd', rangeEnd) : undefined
-      this.items.push({ op, ...(key && bytesFields('key', key)), ...end })
-    }
+    else this.items.push({ op, ...rangeFields(range) })
   }
 
   /** Adds the writes that ran or, without a response, every key that the transaction names. */
