@@ -1,6 +1,6 @@
 import type { MethodRow } from '../../src/wire/methods.js'
 
-const labels = { everyone: 'Anyone', users: 'Any user', root: 'Root' }
+const labels = { everyone: 'Anyone', users: 'Any user', owners: 'Root, or an owner', root: 'Root' }
 
 /** The methods whose handlers check permissions, by what they require. A service stands for the rest of its methods. */
 const checkedByHandler: Readonly<Record<string, readonly string[]>> = {

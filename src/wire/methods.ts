@@ -6,8 +6,9 @@ import type { MessageFields } from './message-fields.js'
 /**
  * Who may call a method when authentication is enabled. `by-keys` leaves the check to the store.
  * For `root`, the member first catches up with the leader, because its users may be outdated.
+ * `owners` catches up too, and leaves it to the handler to require root or an owner of the prefix.
  */
-type Callers = 'everyone' | 'by-keys' | 'users' | 'root'
+type Callers = 'everyone' | 'by-keys' | 'users' | 'owners' | 'root'
 
 interface MethodOptions {
   /**
@@ -23,7 +24,7 @@ interface MethodOptions {
    */
   readonly withoutData?: true
   /**
-   * A `root` method that inspects or rescues a member and changes no data. If the member cannot
+   * A `root` or `owners` method that inspects or rescues a member and changes no data. If the member cannot
    * catch up, the users that it knows decide.
    */
   readonly withoutQuorum?: true
@@ -194,10 +195,10 @@ const table: MethodTable = {
     GetRaftStatus: read('users', ['metastore/raft/status'], { withoutData: true }),
     GetClusterStatus: read('users', ['metastore/cluster/status'], { withoutData: true }),
     WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
-    CheckUserName: read('root', ['metastore/users/check-name']),
+    CheckUserName: read('owners', ['metastore/users/check-name']),
     RevokeUserLeases: write('users', ['metastore/users/revoke-leases']),
     GetLeaseUsage: read('users', ['metastore/top/leases'], { cost: 'uncounted' }),
-    GetPrefixSizes: read('root', ['metastore/top/prefixes'], {
+    GetPrefixSizes: read('owners', ['metastore/top/prefixes'], {
       cost: 'uncounted',
       withoutQuorum: true,
     }),
@@ -226,7 +227,7 @@ const table: MethodTable = {
   'metastore.v1.Rules': {
     List: read('by-keys', ['metastore/rules/list']),
     GetSchema: read('by-keys', ['metastore/rules/schema']),
-    Change: write('root', ['metastore/rules/change']),
+    Change: write('owners', ['metastore/rules/change']),
   },
   'metastore.v1.Users': {
     Change: write('users', ['metastore/users/change']),

@@ -47,7 +47,7 @@ export function methodPermissions({ auth }: Store): Interceptor {
         if (context.peer === inProcessPeer) return
         await auth.untilCurrent({ signal: context.signal, withoutQuorum })
         identify(auth, method, context)
-        auth.require('root', { caller: context.caller })
+        auth.require(callers === 'owners' ? 'user' : 'root', { caller: context.caller })
       },
     }
   }

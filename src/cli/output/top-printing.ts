@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { toByteString } from '../../base/encoding/bytes.js'
-import { escapeControls } from '../../base/encoding/quoting.js'
+import { escapeControls, quote } from '../../base/encoding/quoting.js'
 import { toHexId } from '../../base/ids.js'
 import {
   Activity,
@@ -21,7 +21,10 @@ export interface Top {
   readonly sizes: GetPrefixSizesResponse
   /** Undefined if the cluster could not list them, which takes a quorum. */
   readonly quotas: readonly QuotaSummary[] | undefined
-  readonly activity: GetClientActivityResponse
+  /** Undefined for an owner. */
+  readonly activity: GetClientActivityResponse | undefined
+  /** An owner's other prefixes, if `prefix` was chosen by default. */
+  readonly otherOwned?: readonly string[] | undefined
   readonly leases?: GetLeaseUsageResponse | undefined
 }
 
@@ -29,7 +32,8 @@ const columnWidth = 11
 
 /** Returns the tables. Names come last, so that no name can shift or imitate a number. */
 export function linesOfTop(top: Top): string[] {
-  return [...sizeLines(top), '', ...limitLines(top), ...activityLines(top)]
+  const lines = [...sizeLines(top), '', ...limitLines(top), ...activityLines(top)]
+  return lines.at(-1) === '' ? lines.slice(0, -1) : lines
 }
 
 /** The tables of quotas and leases that are not empty, in up to `height` lines together, each before an empty line. */
@@ -50,13 +54,17 @@ export function screenOfTop(top: Top, height: number, problem: string | undefine
   return [...notes, ...sizes.slice(0, sizeRoom), '', ...limits, ...clients].slice(0, height)
 }
 
-export function missingWarnings({ activity, quotas }: Top): string[] {
-  const members = activity.missing.map(({ memberId, name }) => {
+export function missingWarnings({ activity, quotas, otherOwned = [] }: Top): string[] {
+  const warnings = (activity?.missing ?? []).map(({ memberId, name }) => {
     const member = escapeControls(name) || toHexId(memberId)
     return `warning: member ${member} did not respond, so its clients are missing`
   })
-  if (quotas !== undefined) return members
-  return [...members, 'warning: any quotas are missing, because listing them needs a quorum']
+  if (otherOwned.length > 0) {
+    const names = otherOwned.map((prefix) => quote(prefix)).join(', ')
+    warnings.push(`warning: you also own ${names}; to see one, run \`metastore top PREFIX\``)
+  }
+  if (quotas !== undefined) return warnings
+  return [...warnings, 'warning: any quotas are missing, because listing them needs a quorum']
 }
 
 function sizeLines({ prefix, sizes: { total, children, childCount } }: Top): string[] {
@@ -95,7 +103,9 @@ function leaseLines({ leases }: Top): string[] {
   ]
 }
 
-function activityLines({ prefix, activity: { total, clients, windowSeconds } }: Top): string[] {
+function activityLines({ prefix, activity: all }: Top): string[] {
+  if (all === undefined) return []
+  const { total, clients, windowSeconds } = all
   const lineOf = (activity: Activity | undefined, name: string) => {
     const { requests, timeMicros, receivedBytes, sentBytes, watches, writes, writtenBytes } =
       activity ?? Activity.create()
@@ -161,8 +171,8 @@ export function jsonOfTop({
   })
   return {
     ...prefixField(prefix),
-    windowSeconds: activity.windowSeconds,
-    total: { ...sizeFields(sizes.total), ...activityFields(activity.total) },
+    windowSeconds: activity?.windowSeconds,
+    total: { ...sizeFields(sizes.total), ...(activity && activityFields(activity.total)) },
     prefixCount: sizes.childCount,
     prefixes: sizes.children.map((child) => ({
       ...prefixField(child.prefix),
@@ -171,7 +181,7 @@ export function jsonOfTop({
     })),
     ...(quotas?.length && { quotas: quotas.map(quotaJson) }),
     ...(leases?.userCount && { leaseUserCount: leases.userCount, leaseUsers: leases.users }),
-    clients: activity.clients.map(({ kind, name, address, total, prefixes }) => ({
+    clients: activity?.clients.map(({ kind, name, address, total, prefixes }) => ({
       kind,
       name,
       address,
@@ -181,7 +191,7 @@ export function jsonOfTop({
         ...activityFields(each.activity),
       })),
     })),
-    missingMembers: activity.missing.map(({ memberId, name, reason }) => ({
+    missingMembers: activity?.missing.map(({ memberId, name, reason }) => ({
       id: toHexId(memberId),
       name,
       reason,

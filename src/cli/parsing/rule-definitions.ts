@@ -25,7 +25,8 @@ const schema = {
       summary: 'Store a JSON Schema that every write under a prefix must satisfy',
       details:
         'Fails, and lists the violations, if the stored settings do not match. Local files that ' +
-        'the schema refers to are stored with it. Authentication requires the root role.',
+        'the schema refers to are stored with it. Authentication requires the root role, or ' +
+        'ownership of an enclosing prefix.',
       operands: [prefix, ['<file>', 'JSON Schema, as JSON or YAML', 'not-empty']],
       flags: [
         flag('--expand', 'Leave values with references to the services that expand them'),
@@ -59,7 +60,8 @@ const quota = {
       name: 'set',
       summary: "Set a prefix's quota",
       details:
-        'An omitted limit is kept, and "none" removes one. Authentication requires the root role.',
+        'An omitted limit is kept, and "none" removes one. Authentication requires the root role, or ' +
+        'ownership of an enclosing prefix.',
       operands: [prefix],
       flags: [
         flag('--bytes <size>', 'Limit on current values and history, such as 50MB or 2GiB'),

@@ -245,7 +245,8 @@ const top = {
   summary: 'Show the largest prefixes and the busiest clients',
   details:
     'Covers the whole cluster, and its clients over the last minute. Refreshes in a terminal until ' +
-    'interrupted, and otherwise prints once. Authentication requires the root role.',
+    'interrupted, and otherwise prints once. Authentication requires the root role. An owner gets the ' +
+    'sizes and quotas inside an owned prefix, without the clients.',
   operands: [['[prefix]', 'Show only keys and activity under this prefix, such as /registry/']],
   flags: [
     withChoices(

@@ -39,8 +39,14 @@ export function checkProposal(
   if (command.grantToken?.notAfterMs !== undefined) makeRequire(command, ownersVersion)
   const ruleChange = command.changeRule?.request
   if (ruleChange !== undefined && keepsLimit(ruleChange)) makeRequire(command, chargesVersion)
+  if (ruleChange !== undefined && isFromOwner(parts, command)) makeRequire(command, ownersVersion)
   if (ruleChange?.setSchema?.expands) makeRequire(command, expandingSchemaVersion)
   if (ruleChange?.setSchema?.exactFormats) makeRequire(command, exactFormatsVersion)
   if (command.changeAuth?.changeUser !== undefined) makeRequire(command, ownersVersion)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
+}
+
+/** An earlier release would deny the rule change that this release applies. */
+function isFromOwner({ state }: ProposalCheckParts, { header }: Command): boolean {
+  return state.keyValues.auth.actorOf(header?.user, header?.allRights) !== undefined
 }

@@ -26,6 +26,7 @@ import {
   type WritePlan,
 } from '../mvcc/index.js'
 import { rulesVersion } from '../mvcc/release.js'
+import { permissionForRule } from '../mvcc/rules/change-rule.js'
 import { estimateCost } from '../proposal-rules/apply-cost.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Effect, effectOf } from './edited-settings.js'
@@ -150,10 +151,11 @@ export class RuleGate {
     const schemaDigest = digestOfSchema(schema)
     const sizeBytes = schemaBytesOf(schema)
     const read = async () => {
-      const settings = await reads.scan(
-        (share) => state.keyValues.compare(readSettings, prefix, share),
-        options,
-      )
+      const settings = await reads.scan((share) => {
+        // An owner may have lost the prefix during the wait, and the verdict reveals its values.
+        state.keyValues.auth.require(options.caller, permissionForRule(request))
+        return state.keyValues.compare(readSettings, prefix, share)
+      }, options)
       return {
         checks: [{ request: { prefix, schema, schemaDigest, settings, isNew: true } }] as const,
       }

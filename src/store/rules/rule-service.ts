@@ -31,8 +31,9 @@ import {
   leasedSettingsVersion,
   rulesVersion,
 } from '../mvcc/release.js'
+import { permissionForRule } from '../mvcc/rules/change-rule.js'
 import { byteLimitOf, ceilingOf } from '../mvcc/rules/rule.js'
-import type { CallerOptions, QuotaStatus, StoreRules } from '../store.js'
+import type { Auth, CallerOptions, QuotaStatus, StoreRules } from '../store.js'
 import { LaxSchemas } from './lax-schemas.js'
 import { LeasedSettingsFinder } from './leased-settings.js'
 import { QuotaUsage, type QuotaUsageParts } from './quota-usage.js'
@@ -42,7 +43,9 @@ import { schemaNotFound } from './rule-errors.js'
 const rolloutWriteBytes = 32 * 1024
 
 type RuleServiceParts = QuotaUsageParts &
-  Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate' | 'versions'>
+  Pick<StoreContext, 'node' | 'headers' | 'proposer' | 'ruleGate' | 'versions'> & {
+    readonly auth: Pick<Auth, 'paceOwner'>
+  }
 
 export class RuleService implements StoreRules {
   readonly #parts: RuleServiceParts
@@ -132,14 +135,15 @@ export class RuleService implements StoreRules {
     init: Partial<ChangeRuleRequest>,
     options: CallerOptions,
   ): Promise<ChangeRuleResponse> {
-    const { node, state, proposer, ruleGate, versions } = this.#parts
+    const { auth, node, state, proposer, ruleGate, versions } = this.#parts
     const { setExpandingSchema: expanding, ...given } = init
     const request = ChangeRuleRequest.create(
       expanding ? { ...given, setSchema: { ...expanding, expands: true } } : given,
     )
-    state.keyValues.auth.require(options.caller, 'root')
+    state.keyValues.auth.require(options.caller, permissionForRule(request))
     const error = ruleRequestError(request)
     if (error !== undefined) throw error
+    await auth.paceOwner(options, request.prefix, schemaBytesOf(request.setSchema))
     const submit = (changeRule: ChangeRule) =>
       proposer.propose<ChangeRuleResponse>({ changeRule }, options)
     if (keepsLimit(request) && !versions.canRequire(chargesVersion)) {

@@ -1,6 +1,6 @@
 import type { CancelSignal } from '../../../base/async/cancel-signal.js'
 import { FairBudget } from '../../../base/budgets/fair-budget.js'
-import { prefixEnd } from '../../../base/encoding/bytes.js'
+import { prefixEnd, toByteString } from '../../../base/encoding/bytes.js'
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { type Clock, withDeadline } from '../../../base/time/clock.js'
 import { topicsFolder } from '../../../domain/keys/topic-names.js'
@@ -55,9 +55,10 @@ export function adminRoutes(options: AdminOptions): Route[] {
       const own = statuses.own()
       return shownTo(reader, { members: [own], problems: own.problems })
     }),
-    storeRoute(AdminService.getPrefixSizes, (request, call) =>
-      options.store.prefixSizes(request, call),
-    ),
+    storeRoute(AdminService.getPrefixSizes, (request, call) => {
+      options.store.auth.require({ ownerOf: toByteString(request.prefix), strictly: false }, call)
+      return options.store.prefixSizes(request, call)
+    }),
     storeRoute(AdminService.getLeaseUsage, (request, call) =>
       options.store.auth.leases.usage(request, call),
     ),
@@ -65,7 +66,10 @@ export function adminRoutes(options: AdminOptions): Route[] {
       options.store.auth.leases.revoke(request, call),
     ),
     storeRoute(AdminService.whoAmI, (_request, call) => options.store.auth.whoAmI(call)),
-    unary(AdminService.checkUserName, ({ name }) => options.store.auth.checkUserName(name)),
+    storeRoute(AdminService.checkUserName, ({ name }, call) => {
+      options.store.auth.require({ ownerOf: toByteString(Buffer.from(name)), strictly: true }, call)
+      return options.store.auth.checkUserName(name)
+    }),
   ]
 }
 

@@ -8,7 +8,7 @@ import {
 } from '../../../base/errors/errors.js'
 import { pause, systemClock, withDeadline } from '../../../base/time/clock.js'
 import { listRules, type RemoteStore } from '../../../client/index.js'
-import { AdminService } from '../../../wire/generated/services.js'
+import { AdminService, UsersService } from '../../../wire/generated/services.js'
 import {
   ActivityOrder,
   type GetClientActivityRequest,
@@ -53,14 +53,18 @@ const orders = new Map<string, readonly [sizes: number, activity: number]>([
 
 interface Query {
   readonly sizes: GetPrefixSizesRequest
-  readonly activity: GetClientActivityRequest
+  /** Undefined for an owner: clients' addresses and other folders are only for root. */
+  readonly activity: GetClientActivityRequest | undefined
+  /** Leases belong to no prefix, so they are left out if the command names one. */
+  readonly withLeases: boolean
+  readonly otherOwned?: readonly string[]
 }
 
 /** Runs `metastore top`. */
 export function runTop(command: Subcommand<'top'>, process: CommandProcess): Promise<void> {
-  const query = queryOf(command)
+  const asRoot = queryOf(command)
   const isJson = command.flags.json
-  const run = async (store: RemoteStore) => {
+  const show = async (store: RemoteStore, query: Query) => {
     if (!isJson && process.stdout.isTTY && process.env.TERM !== 'dumb') {
       return refresh(store, query, process)
     }
@@ -70,7 +74,33 @@ export function runTop(command: Subcommand<'top'>, process: CommandProcess): Pro
     for (const warning of missingWarnings(top)) printProblem(process.stderr, warning)
     await drained(process.stdout)
   }
+  const run = async (store: RemoteStore) => {
+    try {
+      await show(store, asRoot)
+    } catch (error) {
+      const asOwner = hasCode(error, 'permission-denied') && (await ownerQueryOf(store, asRoot))
+      if (!asOwner) throw error
+      await show(store, asOwner)
+    }
+  }
   return withStore(command, process, run, defaultTimeoutMs)
+}
+
+/** Narrows a query to what an owner may see. Returns undefined if it has no prefix and the user owns none. */
+async function ownerQueryOf(store: RemoteStore, query: Query): Promise<Query | undefined> {
+  if (query.sizes.prefix.length > 0) return { ...query, activity: undefined }
+  const options = { repeatable: true, isRead: true }
+  const [{ user }, listed] = await Promise.all([
+    store.call(AdminService.whoAmI, {}, options),
+    store.call(UsersService.list, {}, options).catch(ignoring('unimplemented')),
+  ])
+  const owned = listed?.users.find(({ name }) => name === user)?.ownedPrefixes ?? []
+  const [first, ...otherOwned] = owned.filter(
+    (prefix) => !owned.some((outer) => outer !== prefix && prefix.startsWith(outer)),
+  )
+  if (first === undefined) return undefined
+  const sizes = { ...query.sizes, prefix: Buffer.from(first) }
+  return { ...query, sizes, activity: undefined, otherOwned }
 }
 
 function queryOf(command: Subcommand<'top'>): Query {
@@ -84,7 +114,11 @@ function queryOf(command: Subcommand<'top'>): Query {
     prefix: Buffer.from(command.operands[0] ?? ''),
     limit: countOf(command, 'limit'),
   }
-  return { sizes: { ...common, order: order[0] }, activity: { ...common, order: order[1] } }
+  return {
+    sizes: { ...common, order: order[0] },
+    activity: { ...common, order: order[1] },
+    withLeases: common.prefix.length === 0,
+  }
 }
 
 /** Redraws until interrupted. The last screen stays, so that a prefix can be copied from it. */
@@ -137,10 +171,10 @@ async function readTop(
     }
     return sizes
   }
-  // Leases belong to no prefix. Releases before 0.12.0 cannot list them.
+  // Releases before 0.12.0 cannot list leases.
   const readLeases = async () => {
-    const { prefix, limit } = query.sizes
-    if (prefix.length > 0) return undefined
+    const { limit } = query.sizes
+    if (!query.withLeases) return undefined
     return store
       .call(AdminService.getLeaseUsage, { limit }, options)
       .catch(ignoring('unimplemented'))
@@ -149,10 +183,17 @@ async function readTop(
     const [sizes, quotas, activity, leases] = await Promise.all([
       known?.sizes ?? readSizes(),
       known ? known.quotas : readQuotas(store, query.sizes.prefix, signal),
-      store.call(AdminService.getClientActivity, query.activity, options),
+      query.activity && store.call(AdminService.getClientActivity, query.activity, options),
       readLeases(),
     ])
-    return { prefix: query.sizes.prefix, sizes, quotas, activity, leases }
+    return {
+      prefix: query.sizes.prefix,
+      sizes,
+      quotas,
+      activity,
+      leases,
+      otherOwned: query.otherOwned,
+    }
   } catch (error) {
     if (!hasCode(error, 'unimplemented')) throw error
     const message = 'the server does not support top: it requires metastore, not etcd'

@@ -96,6 +96,7 @@ export interface CommandContext {
     lacksUser(name: string): boolean
     hasRole(user: string, role: string): boolean
     teamOfUser(name: string): string | undefined
+    teamOf(nameOrKey: string | Uint8Array): string | undefined
     actorOf(user: string | undefined, bypassesAuth: boolean | undefined): string | undefined
     change(stage: Stage, request: ChangeAuth, actor: string | undefined): void
     overwrite(stage: Stage, access: Access): string[]

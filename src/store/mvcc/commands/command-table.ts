@@ -13,7 +13,7 @@ import {
   rulesVersion,
 } from '../release.js'
 import { kindOfRevocation, kindOfWrite } from '../revision-info/revision-kind.js'
-import { applyChangeRule } from '../rules/change-rule.js'
+import { applyChangeRule, permissionForRule } from '../rules/change-rule.js'
 import { costOfPut, costOfTxn, leaseBytes } from '../space.js'
 import {
   deletesReservedKeys,
@@ -216,7 +216,7 @@ export const commandTable: CommandTable = {
   },
   changeRule: {
     since: rulesVersion,
-    permissions: root,
+    permissions: ({ request }) => [permissionForRule(request)],
     changesData: false,
     // A quota must be settable while the store is full. The rules have limits of their own.
     cost: free,

@@ -9,17 +9,25 @@ import {
   type ChangeRule,
   ChangeRuleRequest,
   ChangeRuleResponse,
+  type Command,
   PrefixQuota,
   PrefixRule,
   type PrefixSchema,
   ResponseHeader,
 } from '../../../wire/index.js'
+import type { RequiredPermission } from '../auth/required-permissions.js'
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
 import type { Steps } from '../steps.js'
 import type { Rule } from './rule.js'
+import { ownerRoomProblem, roomProblem } from './rule-room.js'
 import { savedRule } from './rule-rows.js'
 import { digestOfSettings, readSettings } from './settings.js'
+
+/** The rules of an owned prefix itself stay with whoever gave it away, so that they bind its owners. */
+export function permissionForRule(request: ChangeRuleRequest | undefined): RequiredPermission {
+  return { ownerOf: request === undefined ? '' : toByteString(request.prefix), strictly: true }
+}
 
 /**
  * Returns `invalid-rule` for a request that is malformed, whatever is stored. Apply runs it too, so
@@ -109,10 +117,11 @@ function invalidRule(problem: string): Rejection {
   return new Rejection('invalid-rule', `invalid rule: ${problem}`)
 }
 
-/** @throws Rejection `invalid-rule`, `rule-not-found`, `schema-conflict`, `schema-check-failed` */
+/** @throws Rejection `invalid-rule`, `owner-limit`, `rule-not-found`, `schema-conflict`, `schema-check-failed` */
 export function* applyChangeRule(
-  { rules, stage, write, readable }: CommandContext,
+  { auth, rules, stage, write, readable }: CommandContext,
   { request = ChangeRuleRequest.create(), settingsDigest }: ChangeRule,
+  { header: sender }: Command,
 ): Steps<CommandResult> {
   const error = ruleRequestError(request)
   if (error !== undefined) throw error
@@ -126,10 +135,13 @@ export function* applyChangeRule(
   const rule = before ? savedRule(stage, before) : PrefixRule.create({ prefix: request.prefix })
   if (setQuota || removeQuota) rule.quota = setQuota
   else rule.schema = setSchema
-  requireRoom(
-    rules.all.filter((other) => other !== before),
-    rule,
-  )
+  const isOwner = auth.actorOf(sender?.user, sender?.allRights) !== undefined
+  const team = isOwner ? auth.teamOf(request.prefix) : undefined
+  const excess = team && ownerRoomProblem(rules.all, rule, toByteString(Buffer.from(team)))
+  if (excess) throw new Rejection('owner-limit', excess)
+  const others = rules.all.filter((other) => other !== before)
+  const problem = roomProblem(others, rule)
+  if (problem !== undefined) throw invalidRule(problem)
   if (setSchema !== undefined) {
     const settings = yield* readSettings(write, readable, prefix)
     if (!digestOfSettings(settings).equals(settingsDigest)) throw new Rejection('schema-conflict')
@@ -138,16 +150,4 @@ export function* applyChangeRule(
   rules.set(stage, rule)
   const header = ResponseHeader.create({ revision: readable.revision })
   return { response: ChangeRuleResponse.create({ header, quota: rule.quota }) }
-}
-
-function requireRoom(others: readonly Rule[], rule: PrefixRule): void {
-  const { prefixes, allSchemasBytes } = ruleLimits
-  if (others.length >= prefixes) {
-    throw invalidRule(`${prefixes} prefixes already have rules, which is the limit; remove one`)
-  }
-  const bytes = [...others, rule].reduce((sum, { schema }) => sum + schemaBytesOf(schema), 0)
-  if (bytes > allSchemasBytes) {
-    const limit = `${allSchemasBytes / 1024 / 1024} MiB`
-    throw invalidRule(`all schemas together would be larger than ${limit}; remove or shorten one`)
-  }
 }

@@ -120,6 +120,42 @@ test('top needs root, names users, and escapes their text', async () => {
   expect(out).not.toContain('\x07')
 })
 
+test('an owner sees only the owned prefixes', async () => {
+  await using server = await createMetastore()
+  const [endpoint] = server.endpoints
+  for (const key of ['shop/a/1', 'shop/b', 'shopping', 'web/a', 'theirs/a'])
+    await server.client.put(key, '1')
+  for (const prefix of ['shop/', 'theirs/']) await run(endpoint, `quota set ${prefix} --bytes 1MB`)
+  await post(endpoint, 'auth/user/add', { name: 'root', password: 'p' })
+  await post(endpoint, 'auth/user/grant', { user: 'root', role: 'root' })
+  const ann = { name: 'ann', create: true, password: 'p', own: ['shop/', 'web/'] }
+  await post(endpoint, 'metastore/users/change', ann)
+  await post(endpoint, 'auth/enable', {})
+  const asAnn = (words: string) => run(endpoint, `${words} --user ann:p`)
+  const { code, out, err } = await asAnn('top')
+  expect(code, err).toBe(0)
+  expect(out).toMatch(/total under shop\/.*shop\/a\/.*QUOTA/s)
+  expect(out).not.toMatch(/shopping|theirs|CLIENT/)
+  expect(err).toContain('you also own "web/"')
+  const { total, clients } = JSON.parse((await asAnn('top web/ --json')).out)
+  expect([total.keys, total.requests, clients]).toEqual([1, undefined, undefined])
+  for (const prefix of ['shop', 'theirs/'])
+    expect((await asAnn(`top ${prefix}`)).err).toContain('permission denied')
+  expect((await asAnn('quota set shop/a/ --bytes 1KB')).code).toBe(0)
+
+  const login = await post(endpoint, 'auth/authenticate', { name: 'ann', password: 'p' })
+  const { token } = (await login.json()) as { token: string }
+  const check = async (name: string) => {
+    const init = {
+      method: 'POST',
+      headers: { authorization: token },
+      body: JSON.stringify({ name }),
+    }
+    return (await fetch(`http://${endpoint}/v3/metastore/users/check-name`, init)).status
+  }
+  expect(await Promise.all(['shop/ci', 'shop/', 'theirs/ci'].map(check))).toEqual([200, 403, 403])
+})
+
 test('top explains a server without its methods and rejects an unknown column', async () => {
   await using served = await serveStore({ host: testHost })
   expect(await run(served.endpoint, 'top')).toMatchObject({
