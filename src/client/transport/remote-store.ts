@@ -320,8 +320,8 @@ export class RemoteStore implements StoreCalls, Rpc {
 
   async #connect(signal: CancelSignal, { urgent }: PriorityOptions): Promise<Link> {
     // Wait for pending watches to be created, so they see this write. Urgent ones name a start revision.
-    const created = this.#watches.pendingCreation
-    if (created !== undefined && !urgent) await abortable(created, signal)
+    const created = urgent ? undefined : this.#watches.pendingCreation
+    if (created !== undefined) await abortable(created, signal)
     return this.#channel.connect(signal)
   }
 

@@ -1,6 +1,6 @@
-import { CancelSource } from '../../base/async/cancel-signal.js'
+import { abortable, CancelSource } from '../../base/async/cancel-signal.js'
 import { type Credentials, isTemporary } from '../../base/errors/error-kinds.js'
-import { MetastoreError } from '../../base/errors/errors.js'
+import { hasCode, MetastoreError } from '../../base/errors/errors.js'
 import { type Clock, pause } from '../../base/time/clock.js'
 import type { WatchResponse } from '../../wire/index.js'
 import type { WatchControl, WatchListener } from '../concurrency/index.js'
@@ -43,14 +43,18 @@ export class WatchStream implements WatchHost {
   #failures = 0
   #uncreatedCount = 0
   #allCreated = Promise.resolve()
+  #loginFailed = new CancelSource()
 
   constructor(options: WatchStreamOptions) {
     this.#options = options
   }
 
-  /** Resolves once the watches so far are created or closed. Undefined if they already are. */
+  /**
+   * Resolves once the watches so far are created or closed. Undefined if they already are.
+   * Rejects if a login fails, which a watch may outlast but a request must report.
+   */
   get pendingCreation(): Promise<void> | undefined {
-    return this.#uncreatedCount === 0 ? undefined : this.#allCreated
+    return this.#uncreatedCount === 0 ? undefined : abortable(this.#allCreated, this.#loginFailed)
   }
 
   watch(listener: WatchListener): WatchControl {
@@ -240,6 +244,10 @@ export class WatchStream implements WatchHost {
 
   #onFailure(error: unknown): void {
     const isFinal = !this.#isTemporary(error)
+    if (!isFinal && hasCode(error, 'login-failed')) {
+      this.#loginFailed.abort(error)
+      this.#loginFailed = new CancelSource()
+    }
     for (const [watch, startMs] of [...this.#watches]) {
       if (isFinal || this.#options.channel.shouldGiveUp(error, startMs)) this.#fail(watch, error)
       else watch.interrupted()

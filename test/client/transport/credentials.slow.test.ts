@@ -72,7 +72,9 @@ describe('a password', () => {
     const failed = { code: 'login-failed', detail: 'password-not-renewed' }
     await expect(client.get('app/a')).rejects.toMatchObject(failed)
     const events = take(client.watch('app/'), 1)
-    read.mockReturnValueOnce(ann.password).mockReturnValueOnce('').mockReturnValue('second')
+    // A request waits for new watches, and must not take that for a timeout.
+    await expect(client.put('app/a', 'unsent')).rejects.toMatchObject(failed)
+    read.mockReturnValue('second')
     await client.put('app/a', 'one')
     expect(await events).toMatchObject([{ value: 'one' }])
     expect([connected.mock.calls.length, warning.mock.calls.length]).toEqual([1, 1])
