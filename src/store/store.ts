@@ -150,7 +150,7 @@ export interface Auth {
    * Waits until the team of `prefix` may make another change. Root never waits. Authorize first.
    * @throws MetastoreError `too-many-requests`
    */
-  paceOwner(options: CallerOptions, prefix?: Uint8Array, sizeBytes?: number): Promise<void>
+  paceOwner(options: CallerOptions, prefix: Uint8Array, sizeBytes: number): Promise<void>
   /**
    * Verifies a password and returns a token.
    * @throws MetastoreError `login-failed`, `login-keys-unavailable`, `auth-not-enabled`

@@ -84,10 +84,9 @@ export class UserService {
   }
 
   /** See `Auth.paceOwner`. */
-  async pace(options: CallerOptions, prefix?: Uint8Array, sizeBytes = 0): Promise<void> {
-    const actor = this.#actorOf(options)
-    if (actor === undefined) return
-    const team = this.#table.teamOf(prefix ?? this.#table.ownedBy(actor)[0] ?? '')
+  async pace(options: CallerOptions, prefix: Uint8Array, sizeBytes: number): Promise<void> {
+    if (this.#actorOf(options) === undefined) return
+    const team = this.#table.teamOf(prefix)
     if (team !== undefined) await this.#rates.take(team, { ...options, sizeBytes })
   }
 

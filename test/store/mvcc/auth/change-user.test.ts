@@ -3,7 +3,13 @@ import { anonymous } from '../../../../src/base/caller.js'
 import { toByteString } from '../../../../src/base/encoding/bytes.js'
 import { AuthTable } from '../../../../src/store/mvcc/auth/auth-table.js'
 import { hasOwnerFields, visibleUsers } from '../../../../src/store/mvcc/index.js'
-import { ChangeAuth, ChangeUserRequest, PermissionType } from '../../../../src/wire/index.js'
+import {
+  ChangeAuth,
+  ChangeUserRequest,
+  Command,
+  CommandHeader,
+  PermissionType,
+} from '../../../../src/wire/index.js'
 import { bytes } from '../../../support/requests.js'
 
 const { READ, WRITE, READWRITE } = PermissionType
@@ -135,6 +141,15 @@ test('an owner cannot take over a user with any access elsewhere, until that is 
     etcd({ userRevokeRole: { name: 'a/ci', role } })
   }
   expect(attempts()).toEqual(['ok', 'ok'])
+})
+
+test("apply admits an owner's user change, but none of etcd's changes", () => {
+  const { table } = openTable()
+  const header = CommandHeader.create({ user: 'ann' })
+  const admit = (request) => () =>
+    table.admit(Command.create({ header, changeAuth: ChangeAuth.create(request) }))
+  expect(admit({ changeUser: { name: 'a/ci' } })).not.toThrow()
+  expect(admit({ disable: {} })).toThrow(expect.objectContaining({ code: 'permission-denied' }))
 })
 
 test('a personal role that another user holds is neither changed nor deleted', () => {
