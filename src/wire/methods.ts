@@ -196,7 +196,7 @@ const table: MethodTable = {
     GetClusterStatus: read('users', ['metastore/cluster/status'], { withoutData: true }),
     WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
     CheckUserName: read('owners', ['metastore/users/check-name']),
-    RevokeUserLeases: write('users', ['metastore/users/revoke-leases']),
+    RevokeUserLeases: write('owners', ['metastore/users/revoke-leases']),
     GetLeaseUsage: read('users', ['metastore/top/leases'], { cost: 'uncounted' }),
     GetPrefixSizes: read('owners', ['metastore/top/prefixes'], {
       cost: 'uncounted',
