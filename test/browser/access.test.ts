@@ -149,7 +149,7 @@ test('an owner sees her team and her prefix, and root is warned about a login th
   await page.getByText('read shop/b').waitFor()
   expect(await page.getByText('outsider').count()).toBe(0)
   expect(await button(page, 'New user').count()).toBe(0)
-  await page.getByRole('link', { name: 'Top' }).click()
+  await page.getByRole('link', { name: 'Top', exact: true }).click()
   await page.getByRole('link', { name: 'shop/', exact: true }).click()
   await page.getByRole('link', { name: 'shop/prod/' }).waitFor()
   await page.getByRole('link', { name: 'Users' }).click()
