@@ -2,7 +2,7 @@ import type { ValidateFunction } from 'ajv'
 import { mayHaveLargeNumber, parseExactJson } from '../base/encoding/exact-json.js'
 import { parseJson } from '../base/encoding/parse-json.js'
 import { messageOf } from '../base/errors/errors.js'
-import type { SchemaBundle } from '../domain/rules/schema-checker.js'
+import type { SchemaBundle } from '../domain/rules/schema-bundle.js'
 import { compileSchema, type SchemaSource } from './compile.js'
 
 /** Not `file:`, so that no reference can name a real file. Below the top, so that `..` leaves it. */

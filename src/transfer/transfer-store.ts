@@ -1,4 +1,4 @@
-import type { SchemaBundle } from '../domain/rules/schema-checker.js'
+import type { SchemaBundle } from '../domain/rules/schema-bundle.js'
 import type { Change, TransactionLimits } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 

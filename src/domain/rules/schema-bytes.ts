@@ -1,4 +1,4 @@
-import type { SchemaBundle } from './schema-checker.js'
+import type { SchemaBundle } from './schema-bundle.js'
 
 /** The size of the names and contents of a schema's files, or 0 without a schema. */
 export function schemaBytesOf(schema: SchemaBundle | undefined): number {

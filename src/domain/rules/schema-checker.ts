@@ -1,14 +1,6 @@
 import type { Claimant } from '../../base/budgets/fair-budget.js'
 import type { ByteString } from '../../base/encoding/byte-string.js'
-
-/** A JSON Schema with the files that it refers to, as `PrefixSchema` in `rules.proto`. */
-export interface SchemaBundle {
-  readonly files: readonly { readonly name: string; readonly json: string }[]
-  /** Whether values with references are left to the instances that expand them. */
-  readonly expands?: boolean | undefined
-  /** Whether formats such as `uri` follow their standards exactly. */
-  readonly exactFormats?: boolean | undefined
-}
+import type { SchemaBundle } from './schema-bundle.js'
 
 /** A key that is neither leased nor bookkeeping. */
 export interface StoredSetting {

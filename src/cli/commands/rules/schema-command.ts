@@ -15,7 +15,7 @@ import {
   maxNamedSettings,
 } from '../../../domain/problems/leased-settings.js'
 import { advise } from '../../../domain/remedies/advise.js'
-import type { SchemaBundle } from '../../../domain/rules/schema-checker.js'
+import type { SchemaBundle } from '../../../domain/rules/schema-bundle.js'
 import { mayHaveSyntax } from '../../../transfer/keys/index.js'
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { describeKey } from '../../output/diff-printing.js'
