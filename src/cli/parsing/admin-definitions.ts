@@ -55,24 +55,46 @@ const user = {
   name: 'user',
   summary: 'Manage users and their access to prefixes',
   commands: [
-    { name: 'list', summary: 'List the users and what they can access', flags: listFlags },
+    {
+      name: 'list',
+      summary: 'List the users and what they can access',
+      details:
+        'Any user sees its own access, and an owner also sees who has access to its prefixes.',
+      flags: listFlags,
+    },
     {
       name: 'add',
       summary: 'Create a user, or give an existing one more access',
       details:
         'The permissions are kept in a role named user:<name>. In place of a prefix, ' +
         '__metastore/topics/<topic> selects exactly that topic. A consumer with a name also needs ' +
-        '--write __consumers/<topic>/ for its offsets.',
+        '--write __consumers/<topic>/ for its offsets. An owner can grant access inside its prefix, ' +
+        'and create users whose names begin with it.',
       operands: [userName],
       flags: [
         repeatable(flag('--read <prefix>', 'Allow reading and watching this prefix; repeatable')),
         repeatable(flag('--write <prefix>', 'Allow reading and writing this prefix; repeatable')),
+        repeatable(
+          flag(
+            '--own <prefix>',
+            'Allow writing this prefix, and managing its users and rules; repeatable',
+          ),
+        ),
         flag('--admin', 'Grant the root role: every key, and managing users, members and history'),
         flag(
           '--cert-only',
           'Set no password: the user logs in with a certificate that has its name',
         ),
         passwordStdinFlag,
+        flag(
+          '--issuer <url>',
+          "Log in with this issuer's tokens; replaces the user's password or claims",
+        ),
+        repeatable(flag('--claim <name=value>', 'A claim that the token must have; repeatable')),
+        flag(
+          '--trust-team',
+          "Allow access outside a team's prefix for a user whose login its owners set",
+        ),
         flag(
           '--force',
           'Allow a prefix that does not end with "/", and treat a topic\'s key as one',
@@ -84,15 +106,21 @@ const user = {
     },
     {
       name: 'remove',
-      summary: 'Remove a user, or with --read or --write only that access',
+      summary: 'Remove a user, or with --read, --write or --own only that access',
       details:
         'Removing a user revokes the leases that it took, which deletes their keys. That also works ' +
-        'after an interruption or `etcdctl user delete`. With --read or --write, it exits with 1 if ' +
+        'after an interruption or `etcdctl user delete`. With --read, --write or --own, it exits with 1 if ' +
         'another grant still gives that access to any of the keys.',
       operands: [userName],
       flags: [
         repeatable(flag('--read <prefix>', 'Revoke what add --read gave; repeatable')),
         repeatable(flag('--write <prefix>', 'Revoke what add --write gave; repeatable')),
+        repeatable(
+          flag(
+            '--own <prefix>',
+            'Revoke ownership and all access inside, and list who keeps any; repeatable',
+          ),
+        ),
         flag('--only-leases', 'Keep the user and its access, and only revoke its leases'),
         ...changeFlags,
       ],
@@ -100,6 +128,7 @@ const user = {
     {
       name: 'passwd',
       summary: "Change a user's password",
+      details: 'A password replaces a token login. To change claims, use `user add --issuer`.',
       operands: [userName],
       flags: [passwordStdinFlag, ...changeFlags],
     },

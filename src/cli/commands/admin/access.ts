@@ -26,7 +26,14 @@ export function permissionsOf({ read, write }: AccessFlags): Permission[] {
 }
 
 /** Rejects a prefix that probably covers more than was meant, unless a flag allows it. */
-export function checkPrefixes(flags: AccessFlags & { force: boolean; all: boolean }): void {
+export function checkPrefixes(
+  flags: AccessFlags & { own: readonly string[]; force: boolean; all: boolean },
+): void {
+  for (const prefix of flags.own) {
+    const problem = ownershipProblem(prefix)
+    if (problem === undefined) continue
+    throw configurationError(`user add: ${quote(prefix)} cannot be owned; ${problem}`)
+  }
   for (const prefix of [...flags.read, ...flags.write]) {
     // These two are what an unset variable leaves of "$APP" and "$APP/".
     if (prefix === '' || prefix === '/') {
@@ -42,6 +49,12 @@ export function checkPrefixes(flags: AccessFlags & { force: boolean; all: boolea
     }
     throw openPrefixError('user add', prefix)
   }
+}
+
+function ownershipProblem(prefix: string): string | undefined {
+  if (prefix === '' || prefix === '/') return 'it can cover every key, so use --admin'
+  if (prefix.startsWith('__metastore/')) return 'it is reserved, so use --read or --write'
+  return prefix.endsWith('/') ? undefined : `use ${quote(prefix.replace(/\/?\**$/, '/'))}`
 }
 
 export function hasSameKeys(one: Permission, other: Permission): boolean {
@@ -68,6 +81,18 @@ export function describePermission(permission: Permission): string {
   if (prefix !== undefined) return `${access} ${prefix.length > 0 ? start : 'all keys'}`
   if (rangeEnd.length === 0) return `${access} key ${start}`
   return `${access} from ${start}${`${rangeEnd}` === '\0' ? '' : ` to ${quote(`${rangeEnd}`)}`}`
+}
+
+/** Such as `own "a/", read "b/"`. Leaves out the permission that comes with an ownership. */
+export function describeAccess(
+  permissions: readonly Permission[],
+  owned: readonly string[] = [],
+): string {
+  const implied = permissionsOf({ read: [], write: owned })
+  const others = permissions.filter((each) => !implied.some((other) => hasSameKeys(each, other)))
+  return [...owned.map((each) => `own ${quote(each)}`), ...others.map(describePermission)].join(
+    ', ',
+  )
 }
 
 export function permissionJson(permission: Permission): object {

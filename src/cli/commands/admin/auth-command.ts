@@ -65,6 +65,12 @@ export async function grantRootRole(store: RemoteStore, user: string): Promise<v
   await store.call(AuthService.userGrantRole, { user, role: root })
 }
 
+export async function warnIfOpen(store: RemoteStore, process: CommandProcess): Promise<void> {
+  if (await isAuthEnabled(store)) return
+  const warning = 'warning: every client has full access until you run `metastore auth enable`'
+  printProblem(process.stderr, warning)
+}
+
 export async function isAuthEnabled(store: RemoteStore): Promise<boolean> {
   try {
     const options = { repeatable: true }

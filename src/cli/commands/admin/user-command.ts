@@ -1,11 +1,12 @@
 // etcd changes users and roles one request at a time. Each command orders its requests so that
-// running it again finishes an interrupted run.
+// running it again finishes an interrupted run. Administrators use these requests where they can,
+// because every release understands them. The rest is in `owner-changes.ts`.
 
 import { quote, shellWord } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode } from '../../../base/errors/errors.js'
 import { connectStore, extraCredentials, type RemoteStore } from '../../../client/index.js'
-import { AdminService, AuthService } from '../../../wire/generated/services.js'
-import { type Permission, PermissionType } from '../../../wire/index.js'
+import { AuthService } from '../../../wire/generated/services.js'
+import { type Permission, PermissionType, type UserAccess } from '../../../wire/index.js'
 import { printPreview } from '../../output/dry-run.js'
 import { counted, formatTable, printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
@@ -14,21 +15,35 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../shared/client-flags.js'
 import {
   checkPrefixes,
-  describePermission,
+  describeAccess,
   hasSameKeys,
   ownRole,
   permissionJson,
   permissionsOf,
 } from './access.js'
-import { grantRootRole, isAuthEnabled, root } from './auth-command.js'
+import { grantRootRole, isAuthEnabled, root, warnIfOpen } from './auth-command.js'
 import { ignoring } from './ignoring.js'
 import { describeGrants, keptGrants, type RolePermissions, removalAdvice } from './kept-grants.js'
 import { readNewPassword } from './new-password.js'
+import {
+  addAtomically,
+  printLeftovers,
+  revokeAtomically,
+  setPasswordAtomically,
+} from './owner-changes.js'
+import { checkScope, sendChange } from './owner-scope.js'
+import { rejectRemovedName } from './removed-names.js'
+import { bindingJson, bindingOf, describeBinding } from './token-binding.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
+import { readDirectory, type UserDirectory } from './user-directory.js'
 import { countLeases, revokeLeases } from './user-leases.js'
 
 const asRead = { repeatable: true }
 const parallelReads = 32
+
+/** Only administrators see roles, and etcd has none of the other optional fields. */
+type ListedUser = Pick<UserAccess, 'name' | 'permissions'> &
+  Partial<UserAccess> & { readonly roles?: readonly string[] }
 
 /** Runs `metastore user list`. */
 export function listUsers(
@@ -36,23 +51,56 @@ export function listUsers(
   process: CommandProcess,
 ): Promise<void> {
   return withStore(command, process, async (store) => {
-    const users = await readUsers(store)
-    const names = [...new Set(users.flatMap(({ roles }) => roles))]
-    const byRole = new Map(
-      await readEach(names, async (role) => [role, (await readRole(store, role)) ?? []] as const),
+    const directory = await readDirectory(store)
+    const users: ListedUser[] = directory.isAdmin
+      ? await listWithRoles(store, directory)
+      : [...directory.users.values()]
+    if (users.length === 0 && !directory.isAdmin) {
+      throw new Error(`no user is named ${quote(directory.caller)}; log in with --user`)
+    }
+    const hasTokens = users.some(({ binding }) => binding !== undefined)
+    const heading = [
+      'NAME',
+      ...(directory.isAdmin ? ['ROLES'] : []),
+      'ACCESS',
+      ...(hasTokens ? ['LOGIN'] : []),
+    ]
+    const rows = users.map(({ name, roles, permissions, ownedPrefixes = [], binding }) => [
+      name,
+      ...(roles ? [roles.join()] : []),
+      describeAccess(permissions, ownedPrefixes),
+      ...(hasTokens ? [binding && describeBinding(binding)] : []),
+    ])
+    const json = users.map(
+      ({ name, roles, permissions, ownedPrefixes = [], ownerPrefix, binding }) => ({
+        name,
+        roles,
+        permissions: permissions.map(permissionJson),
+        ...(ownedPrefixes.length > 0 && { owns: ownedPrefixes }),
+        ...(ownerPrefix && { team: ownerPrefix }),
+        ...bindingJson(binding),
+      }),
     )
-    byRole.set(root, permissionsOf({ read: [], write: [''] }))
-    const accessOf = (roles: readonly string[]) => roles.flatMap((role) => byRole.get(role) ?? [])
-    const rows = users.map(({ name, roles }) => [name, roles.join(), describe(accessOf(roles))])
-    const json = users.map((user) => ({
-      ...user,
-      permissions: accessOf(user.roles).map(permissionJson),
-    }))
-    await printResult(formatTable([['NAME', 'ROLES', 'ACCESS'], ...rows]), json, command, process)
+    await printResult(formatTable([heading, ...rows]), json, command, process)
   })
 }
 
-/** Runs `metastore user add`. It never takes access away or changes a password. */
+async function listWithRoles(store: RemoteStore, directory: UserDirectory): Promise<ListedUser[]> {
+  const users = await readUsers(store)
+  const names = [...new Set(users.flatMap(({ roles }) => roles))]
+  const byRole = new Map(
+    await readEach(names, async (role) => [role, (await readRole(store, role)) ?? []] as const),
+  )
+  byRole.set(root, permissionsOf({ read: [], write: [''] }))
+  return users.map(({ name, roles }) => ({
+    ...directory.users.get(name),
+    name,
+    roles,
+    permissions: roles.flatMap((role) => byRole.get(role) ?? []),
+  }))
+}
+
+/** Runs `metastore user add`. It never takes access away, and only `--issuer` changes a login. */
 export function addUser(command: Subcommand<'user add'>, process: CommandProcess): Promise<void> {
   const { flags } = command
   const [name = ''] = command.operands
@@ -61,6 +109,14 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   const prefixes = permissionsOf(flags)
   const wanted = flags.force ? prefixes : prefixes.map(narrowToTopic)
   return withStore(command, process, async (store) => {
+    const directory = await readDirectory(store)
+    const before = directory.users.get(name)
+    // Only the atomic request checks that a team is trusted.
+    const isInTeam = Boolean(before?.ownerPrefix) && !flags.admin
+    if (!directory.isAdmin || isInTeam || flags.own.length > 0 || flags.issuer !== undefined) {
+      return addAtomically(store, directory, wanted, command, process)
+    }
+    if (flags.admin && before !== undefined) checkPromotion(before, flags['trust-team'])
     const created = (await readRoles(store, name)) === undefined
     if (created && !flags['reuse-name']) await rejectRemovedName(store, name)
     const held = await readRole(store, role)
@@ -75,7 +131,7 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
       permissions: wanted.map(permissionJson),
       ...(flags.admin && { admin: true }),
     }
-    const granted = flags.admin ? 'administrator' : describe(wanted)
+    const granted = flags.admin ? 'administrator' : describeAccess(wanted)
     const access = granted && `: ${granted}`
     if (flags['dry-run']) {
       const action = `${created ? 'create' : 'update'} user ${quote(name)}${access}`
@@ -100,19 +156,15 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   })
 }
 
-async function warnIfOpen(store: RemoteStore, process: CommandProcess): Promise<void> {
-  if (await isAuthEnabled(store)) return
-  const warning = 'warning: every client has full access until you run `metastore auth enable`'
-  printProblem(process.stderr, warning)
-}
-
-/** A certificate outlives its user. etcd does not remember removed names. */
-async function rejectRemovedName(store: RemoteStore, name: string): Promise<void> {
-  const request = store.call(AdminService.checkUserName, { name }, asRead)
-  const check = await request.catch(ignoring('unimplemented'))
-  if (!check?.certificatesLogIn || !check.wasRemoved) return
+function checkPromotion({ name, binding, ownerPrefix }: UserAccess, trustsTeam: boolean): void {
+  if (binding !== undefined) {
+    throw new Error(
+      `user ${quote(name)} logs in with tokens, which an administrator cannot; first give it a password with \`metastore user passwd\``,
+    )
+  }
+  if (ownerPrefix === '' || trustsTeam) return
   throw new Error(
-    `a user named ${quote(name)} was removed earlier, and its certificates would log in as the new user, even if you issue a new key; choose a new name, or add --reuse-name if none of them can be in the wrong hands`,
+    `an owner of ${quote(ownerPrefix)} set the login of ${quote(name)}, and would become an administrator too; use another user, or add --trust-team`,
   )
 }
 
@@ -125,12 +177,19 @@ function checkAddition(command: Subcommand<'user add'>, process: CommandProcess)
   if (flags['cert-only'] && flags['password-stdin']) {
     throw fail('--cert-only cannot be combined with --password-stdin')
   }
+  const hasTokens = bindingOf(flags) !== undefined
+  if (hasTokens && (flags['cert-only'] || flags['password-stdin'])) {
+    throw fail('--issuer cannot be combined with --cert-only or --password-stdin')
+  }
+  if (hasTokens && (name === root || flags.admin)) {
+    throw fail('an administrator cannot log in with tokens; use --own, --write or --read')
+  }
   // Not quoted, because it is probably etcdctl's NAME:PASSWORD.
   if (name.includes(':') && !flags['cert-only']) {
     throw fail('a name with ":" needs --cert-only; to set a password, use --password-stdin')
   }
-  if ((name === root || flags.admin) && permissionsOf(flags).length > 0) {
-    throw fail('an administrator has access to every key, so it takes no --read or --write')
+  if ((name === root || flags.admin) && permissionsOf(flags).length + flags.own.length > 0) {
+    throw fail('an administrator has access to every key, so it takes no --read, --write or --own')
   }
 }
 
@@ -160,15 +219,23 @@ export function removeUser(
 ): Promise<void> {
   const [name = ''] = command.operands
   const onlyLeases = command.flags['only-leases']
-  const revoked = permissionsOf(command.flags)
-  if (onlyLeases && revoked.length > 0) {
-    throw configurationError('user remove: --only-leases cannot be combined with --read or --write')
+  const disowns = command.flags.own.length > 0
+  const isPartial = disowns || permissionsOf(command.flags).length > 0
+  if (onlyLeases && isPartial) {
+    throw configurationError(
+      'user remove: --only-leases cannot be combined with --read, --write or --own',
+    )
   }
   if (name === root && !onlyLeases) {
     throw configurationError('user remove: root cannot be removed or restricted')
   }
   return withStore(command, process, async (store) => {
-    if (revoked.length === 0) return removeWithLeases(store, command, process)
+    const directory = await readDirectory(store)
+    if (!isPartial) return removeWithLeases(store, directory, command, process)
+    const isOwner = (directory.users.get(name)?.ownedPrefixes.length ?? 0) > 0
+    if (!directory.isAdmin || disowns || isOwner) {
+      return revokeAtomically(store, directory, command, process)
+    }
     await requireUser(store, name)
     const held = await readRole(store, ownRole(name))
     const [sharer] = held === undefined ? [] : await sharersOf(store, name)
@@ -179,16 +246,27 @@ export function removeUser(
 
 async function removeWithLeases(
   store: RemoteStore,
+  directory: UserDirectory,
   command: Subcommand<'user remove'>,
   process: CommandProcess,
 ): Promise<void> {
   const [name = ''] = command.operands
-  const exists = (await readRoles(store, name)) !== undefined
+  const { isAdmin, caller, users } = directory
+  const isDryRun = command.flags['dry-run']
+  if (name !== caller || !command.flags['only-leases'])
+    checkScope(directory, { name, remove: true })
+  const exists = isAdmin ? (await readRoles(store, name)) !== undefined : users.has(name)
   const count = await countLeases(store, name)
   if (!exists && count === 0) throw missingUserError(name)
   const deletes = exists && !command.flags['only-leases']
   const user = `user ${quote(name)}`
-  if (command.flags['dry-run']) {
+  const owned = (deletes && users.get(name)?.ownedPrefixes) || []
+  const reportTeam = () =>
+    printLeftovers(directory, name, owned, command.flags.endpoints[0], process)
+  if (deletes && !isAdmin)
+    await sendChange(store, directory, { name, remove: true, dryRun: isDryRun })
+  if (isDryRun) {
+    reportTeam()
     const revocation = `revoke ${counted(count, 'lease')}`
     const also = count > 0 ? ` and ${revocation}` : ''
     const removal = deletes ? `remove ${user}${also}` : `${revocation} of ${user}`
@@ -196,10 +274,16 @@ async function removeWithLeases(
     return printPreview({ action, fields: { name, leases: count } }, command, process)
   }
   // The user goes first, so that it can take no more. An administrator cannot continue without itself.
-  const isSelf = deletes && (await ownName(store)) === name
-  if (deletes && !isSelf) await deleteUser(store, name, process)
+  const isSelf = caller === name
+  if (deletes && isAdmin && !isSelf) await deleteUser(store, name, process)
+  reportTeam()
   const leases = await revokeLeases(store, name)
-  if (isSelf) await deleteUser(store, name, process)
+  const left = isAdmin ? 0 : await countLeases(store, name)
+  if (left > 0) {
+    const remedy = 'an administrator can revoke those with keys outside your prefixes'
+    printProblem(process.stderr, `warning: ${user} still has ${counted(left, 'lease')}; ${remedy}`)
+  }
+  if (deletes && isAdmin && isSelf) await deleteUser(store, name, process)
   const also = leases > 0 ? ` and revoked ${counted(leases, 'lease')}` : ''
   const line = deletes ? `Removed ${user}${also}` : `Revoked ${counted(leases, 'lease')} of ${user}`
   await printResult([line], { name, leases }, command, process)
@@ -217,11 +301,6 @@ async function deleteUser(
     printProblem(process.stderr, `keeping role ${quote(role)}, which ${quote(sharer)} also has`)
   } else if (held !== undefined) await store.call(AuthService.roleDelete, { role })
   await store.call(AuthService.userDelete, { name })
-}
-
-/** Returns undefined for etcd. */
-async function ownName(store: RemoteStore): Promise<string | undefined> {
-  return (await store.call(AdminService.whoAmI, {}, asRead).catch(ignoring('unimplemented')))?.user
 }
 
 /** Revokes what it can before it reports access that remains, or that the user did not have. */
@@ -252,11 +331,12 @@ async function revoke(
   const role = `role ${quote(ownRole(name))}`
   const problems: string[] = []
   if (missing.length > 0) {
-    problems.push(`${role} does not grant ${describe(missing)}; see \`metastore user list\``)
+    problems.push(`${role} does not grant ${describeAccess(missing)}; see \`metastore user list\``)
   }
   if (kept.length > 0) {
     const [has, loses] = isDryRun ? ['would still have', 'would lose'] : ['still has', 'has lost']
-    const change = removed.length > 0 ? `, although ${role} ${loses} ${describe(removed)}` : ''
+    const change =
+      removed.length > 0 ? `, although ${role} ${loses} ${describeAccess(removed)}` : ''
     problems.push(`user ${quote(name)} ${has} some or all of that access${change}`)
     problems.push(...removalAdvice(name, kept, command.flags.endpoints[0]))
   }
@@ -266,7 +346,7 @@ async function revoke(
     printProblem(process.stderr, `user ${quote(name)} keeps ${describeGrants(grants)}`)
   }
   const fields = { name, permissions: revoked.map(permissionJson) }
-  const change = `${describe(revoked)} from user ${quote(name)}`
+  const change = `${describeAccess(revoked)} from user ${quote(name)}`
   if (isDryRun) return printPreview({ action: `revoke ${change}`, fields }, command, process)
   await warnIfOpen(store, process)
   await printResult([`Revoked ${change}`], fields, command, process)
@@ -294,6 +374,10 @@ export function changePassword(
   const [name = ''] = command.operands
   rejectLoginPassword(command, process)
   return withStore(command, process, async (store, flags) => {
+    const directory = await readDirectory(store)
+    if (!directory.isAdmin || directory.users.get(name)?.binding !== undefined) {
+      return setPasswordAtomically(store, directory, command, process)
+    }
     await requireUser(store, name)
     const fields = { name }
     const subject = `the password of user ${quote(name)}`
@@ -380,8 +464,4 @@ async function readEach<T>(names: readonly string[], read: (name: string) => Pro
     results.push(...(await Promise.all(names.slice(start, start + parallelReads).map(read))))
   }
   return results
-}
-
-function describe(permissions: readonly Permission[]): string {
-  return permissions.map(describePermission).join(', ')
 }

@@ -30,7 +30,7 @@ export async function revokeLeases(store: RemoteStore, user: string): Promise<nu
     if (!(cause instanceof MetastoreError)) throw cause
     const remedy =
       cause.code === 'permission-denied'
-        ? 'this needs the root role'
+        ? 'this needs the root role, or owning a prefix of that name'
         : 'run this command again for the rest'
     const message = `stopped after revoking ${counted(revoked, 'lease')} of user ${quote(user)}: ${messageOf(cause)}; ${remedy}`
     throw new MetastoreError(cause.code, message, { cause })

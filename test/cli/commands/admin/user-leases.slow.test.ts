@@ -25,7 +25,7 @@ async function start(name: string, access: string) {
   await client.put('a/key', '1', 1n)
   const run = (line: string, user = 'root') =>
     runLine(`${line} --user ${user}:${passwordOf(user)}`, env)
-  return { client, run }
+  return { client, run, env }
 }
 
 test('top shows a user at its limit, and the remedy in its error works', async () => {
@@ -71,4 +71,18 @@ test('user remove finishes what etcdctl or an interruption has left', async () =
 test('an administrator can remove itself', async () => {
   const { run } = await start('ops', '--admin')
   expect((await run('user remove ops', 'ops')).out).toContain('revoked 10 leases')
+})
+
+test('an owner revokes the leases of her users, and is told of those that she may not', async () => {
+  const { client, run, env } = await start('a/ci', '--write a/ --write b/')
+  await client.put('b/key', '1', 2n)
+  const asRoot = `--user root:${passwordOf('root')}`
+  await runLine(`user add ann --own a/ --password-stdin ${asRoot}`, env, passwordOf('ann'))
+  await run('user remove a/ci --write b/')
+  expect(await run('user remove a/ci', 'ann')).toEqual({
+    code: 0,
+    out: 'Removed user "a/ci" and revoked 9 leases\n',
+    err: expect.stringContaining('still has 1 lease; an administrator'),
+  })
+  expect((await run('user remove a/ci')).out).toBe('Revoked 1 lease of user "a/ci"\n')
 })
