@@ -2,7 +2,13 @@
 
 import { quote } from '../../../base/encoding/quoting.js'
 import { type AuthContents, KeySet, keysOf } from '../../../store/mvcc/index.js'
-import { type Permission, PermissionType, Role, type User } from '../../../wire/index.js'
+import {
+  type Permission,
+  PermissionType,
+  Role,
+  TokenBinding,
+  type User,
+} from '../../../wire/index.js'
 
 export interface AccessChanges {
   /** Undefined if it stays as it is. */
@@ -12,6 +18,10 @@ export interface AccessChanges {
   readonly lostUsers: readonly string[]
   /** The users whose password reverts. */
   readonly passwords: readonly string[]
+  /** The users who can log in with tokens that the newest state rejects. */
+  readonly bindings: readonly string[]
+  /** The users who own a prefix again. */
+  readonly owners: readonly string[]
   /** The users whose list of roles reverts, or who have a role whose permissions revert. */
   readonly permissions: readonly string[]
   /** The roles that return, disappear or have other permissions. */
@@ -39,6 +49,14 @@ export function compareAccess(newest: AuthContents, restored: AuthContents): Acc
     return user ? { name, user, old } : []
   })
   const passwords = pairs.filter(({ user, old }) => !user.password.equals(old.password))
+  const bindings = pairs.filter(
+    ({ user, old }) => old.binding !== undefined && encodedBinding(user) !== encodedBinding(old),
+  )
+  const owners = pairs.filter(({ user, old }) => {
+    if (user.roles.includes('root')) return false
+    const kept = ownedBy(user, roles)
+    return ownedBy(old, oldRoles).some((prefix) => !kept.some((each) => prefix.startsWith(each)))
+  })
   const permissions = pairs.filter(
     ({ user, old }) =>
       JSON.stringify(user.roles) !== JSON.stringify(old.roles) ||
@@ -52,12 +70,16 @@ export function compareAccess(newest: AuthContents, restored: AuthContents): Acc
     returningUsers,
     lostUsers: [...users.keys()].filter((name) => !oldUsers.has(name)),
     passwords: passwords.map(({ name }) => name),
+    bindings: bindings.map(({ name }) => name),
+    owners: owners.map(({ name }) => name),
     permissions: permissions.map(({ name }) => name),
     roles: [...changedRoles],
     widens:
       authentication === 'off' ||
       returningUsers.length > 0 ||
       passwords.length > 0 ||
+      bindings.length > 0 ||
+      owners.length > 0 ||
       permissions.some(({ user, old }) => exceeds(grantsOf(old, oldRoles), grantsOf(user, roles))),
   }
 }
@@ -71,6 +93,8 @@ export function describeChanges(changes: AccessChanges): string[] {
     ...(authentication === 'on' ? ['authentication is turned on again'] : []),
     ...listNames('removed users return, with working certificates', changes.returningUsers),
     ...listNames('passwords revert for', changes.passwords),
+    ...listNames('token claims revert for', changes.bindings),
+    ...listNames('ownership returns to', changes.owners),
     ...listNames('permissions revert for', changes.permissions),
     ...listNames('roles revert', changes.roles),
     ...listNames('later users are lost', changes.lostUsers),
@@ -85,6 +109,15 @@ export function listNames(heading: string, names: readonly string[]): string[] {
 
 function byName<T extends User | Role>(items: readonly T[]): Map<string, T> {
   return new Map(items.map((item) => [item.name.toString(), item]))
+}
+
+function encodedBinding({ binding }: User): string | undefined {
+  return binding && TokenBinding.encode(binding).toString('latin1')
+}
+
+function ownedBy(user: User, roles: ReadonlyMap<string, Role>): readonly string[] {
+  const role = `user:${user.name}`
+  return (user.roles.includes(role) && roles.get(role)?.ownedPrefixes) || []
 }
 
 type Grants = 'root' | readonly Permission[]

@@ -49,6 +49,34 @@ test.for<[Partial<AuthContents>, boolean, unknown[]]>([
   expect([changes.widens, describeChanges(changes)]).toEqual([widens, lines])
 })
 
+const owning = (...ownedPrefixes: string[]) =>
+  auth({
+    users: [user('ann', 'hash', 'user:ann')],
+    roles: [
+      { ...role(PermissionType.READWRITE, 'a', 'z'), name: Buffer.from('user:ann'), ownedPrefixes },
+    ],
+  })
+const bound = (value?: string) => {
+  const binding = value && { issuer: 'https://ci.example', claims: [{ name: 'ref', value }] }
+  return auth({ users: [{ ...user('ann'), binding }] })
+}
+
+test.for<[string, AuthContents, AuthContents, string[]]>([
+  ['an ownership returns', owning(), owning('a/'), ['ownership returns to: "ann"']],
+  ['a wider one returns', owning('a/b/'), owning('a/'), ['ownership returns to: "ann"']],
+  ['a narrower one returns', owning('a/'), owning('a/b/'), []],
+  ['an ownership is lost', owning('a/'), owning(), []],
+  ['root becomes an owner', auth({ users: [user('ann', 'hash', 'root')] }), owning('a/'), []],
+  ['claims revert', bound('main'), bound('old'), ['token claims revert for: "ann"']],
+  ['a binding returns', bound(), bound('old'), ['token claims revert for: "ann"']],
+  ['a binding stays', bound('main'), bound('main'), []],
+  ['a binding is lost', bound('main'), bound(), []],
+])('if %s, only wider access is named as such', ([, newest, restored, lines]) => {
+  const changes = compareAccess(newest, restored)
+  expect(changes.widens).toBe(lines.length > 0)
+  expect(describeChanges({ ...changes, permissions: [], roles: [] })).toEqual(lines)
+})
+
 const snapshot = (label: string, revision: number, given?: Partial<AuthContents>): AccessState => ({
   label,
   revision,
