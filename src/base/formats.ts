@@ -24,7 +24,7 @@ const storedFormats = {
   identities: { name: 'identities', introducedIn: { 1: '0.4.0' } },
   /** The checksums and sequence rows that the engine adds in LevelDB. */
   levelEngine: { name: 'LevelDB engine', introducedIn: { 1: first } },
-  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, below 6 until a prefix has a rule, and below 7 while no lease has a user and no schema expands. */
+  /** Used in LevelDB and in snapshot files. Rows stay at 3 until they include revision info, at 4 until a clock glitch, below 6 until a prefix has a rule, and below 7 while no lease has a user, no schema expands and no user or role has `ownerFields`. */
   rows: {
     name: 'row',
     introducedIn: { 2: first, 3: second, 4: '0.3.0', 5: '0.4.0', 6: '0.11.0', 7: '0.12.0' },
@@ -73,6 +73,11 @@ const storedFormats = {
   exactFormats: { name: 'exact formats', introducedIn: { 1: '0.12.0' } },
   /** The optional field `user` of a lease in a backup. etcd and earlier releases ignore it, and its absence means no user. */
   backupLeaseUser: { name: 'backup lease user', introducedIn: { 1: '0.12.0' } },
+  /**
+   * A role's `owned_prefixes`, and a user's `binding` and `owner_prefix`, also in backups and in a recovery's access. They need 0.12.0 and
+   * row format 7. etcd and earlier releases ignore them in a snapshot file. Without them, nobody owns a prefix or logs in with a token.
+   */
+  ownerFields: { name: 'owner fields', introducedIn: { 1: '0.12.0' } },
   /** The optional field `lease_capacity` in a member row. Earlier releases drop it. Without it, the member's memory limits no user's leases on other members. */
   leaseCapacity: { name: 'lease capacity', introducedIn: { 1: '0.12.0' } },
   /**

@@ -11,6 +11,7 @@ import type { Engine, EngineView, Row, RowChanges, RowRange } from '../engine/en
 import { encodeApplyState } from './apply-state.js'
 import { type AuthContents, AuthTable } from './auth/auth-table.js'
 import { withRemovedNames } from './auth/kept-access.js'
+import { hasOwnerFields } from './auth/owners.js'
 import { KeyIndex, type KnownChanges } from './key-index/key-index.js'
 import { type PrefixOwner, RestoredPrefix } from './prefix-reservation.js'
 import { ChangeCensus, emptyTally, liveRows, storedChange } from './reads/change-census.js'
@@ -20,6 +21,7 @@ import {
   chargesVersion,
   exactFormatsVersion,
   expandingSchemaVersion,
+  ownersVersion,
   rulesVersion,
 } from './release.js'
 import { readAllInfo } from './revision-info/captured-info.js'
@@ -323,12 +325,13 @@ async function* restoredRows(
   yield takeBatch()
 }
 
-/** The release and the row format that restored leases and rules need, if any. */
+/** The release and the row format that restored leases, users and rules need, if any. */
 function needsOf(
-  { rules }: StateContents,
+  { auth, rules }: StateContents,
   hasLeaseUsers: boolean,
 ): { readonly version: string; readonly rowFormat: number } | undefined {
   if (hasLeaseUsers) return { version: chargesVersion, rowFormat: rowFormats.withLeaseUsers }
+  if (hasOwnerFields(auth)) return { version: ownersVersion, rowFormat: rowFormats.withOwners }
   if (hasExpandingSchema(rules)) {
     return { version: expandingSchemaVersion, rowFormat: rowFormats.withExpandingSchemas }
   }

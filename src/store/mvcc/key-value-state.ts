@@ -335,6 +335,7 @@ export class KeyValueState implements KeyHistory, SweepTarget {
 
   get #rowFormat(): number {
     if (this.leases.userBytes > 0) return rowFormats.withLeaseUsers
+    if (this.auth.hasOwnerFields) return rowFormats.withOwners
     if (this.rules.hasExpandingSchema) return rowFormats.withExpandingSchemas
     return this.rules.hasHadRules ? rowFormats.withRules : this.#infos.rowFormat
   }

@@ -1,6 +1,7 @@
 import type { MetastoreError } from '../../base/errors/errors.js'
 import type { Command } from '../../wire/index.js'
 import { type MemberVersions, makeRequire } from '../membership/members.js'
+import { hasOwnerFields } from '../mvcc/auth/owners.js'
 import {
   chargesVersion,
   exactFormatsVersion,
@@ -43,6 +44,8 @@ export function checkProposal(
   if (ruleChange?.setSchema?.expands) makeRequire(command, expandingSchemaVersion)
   if (ruleChange?.setSchema?.exactFormats) makeRequire(command, exactFormatsVersion)
   if (command.changeAuth?.changeUser !== undefined) makeRequire(command, ownersVersion)
+  const access = command.raiseRevision?.access
+  if (access !== undefined && hasOwnerFields(access)) makeRequire(command, ownersVersion)
   return parts.versions.rejectionOf(command) ?? skippedReadOf(parts.state.keyValues.gaps, command)
 }
 

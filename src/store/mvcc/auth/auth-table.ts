@@ -27,6 +27,7 @@ import { authRow, rolePrefix, roleRow, userPrefix, userRow } from '../rows/rows.
 import type { Stage } from '../writes/stage.js'
 import { planUserChange, rootWithBinding } from './change-user.js'
 import { byBytes, byRange, hasKeys, isValidRange, root } from './entries.js'
+import { hasOwnerFields } from './owners.js'
 import { isInside, Ownerships, personalRole, withValidOwnerships } from './ownership.js'
 import { isReversed, PermissionTree } from './permission-tree.js'
 import type { LeasePermission, RequiredPermission } from './required-permissions.js'
@@ -83,6 +84,7 @@ export class AuthTable {
   readonly #permissionCache = new Map<string, UserPermissions>()
   /** Cached like the permissions. */
   #cachedOwnerships: Ownerships | undefined
+  #hasOwnerFields: boolean | undefined
   #enabled = false
   #revision = 1
   #listener: AuthListener | undefined
@@ -138,6 +140,15 @@ export class AuthTable {
     return this.#users.get(user)?.binding
   }
 
+  /** Cached, because every commit asks. */
+  get hasOwnerFields(): boolean {
+    this.#hasOwnerFields ??= hasOwnerFields({
+      users: [...this.#users.values()],
+      roles: [...this.#roles.values()],
+    })
+    return this.#hasOwnerFields
+  }
+
   get #ownerships(): Ownerships {
     this.#cachedOwnerships ??= new Ownerships(this.#users, this.#roles)
     return this.#cachedOwnerships
@@ -171,6 +182,7 @@ export class AuthTable {
   replace({ isEnabled, revision, users, roles }: AuthContents): void {
     for (const map of [this.#users, this.#roles]) map.clear()
     this.#forgetPermissions()
+    this.#hasOwnerFields = undefined
     for (const user of users) this.#users.set(user.name.toString(), user)
     for (const role of roles) this.#roles.set(role.name.toString(), role)
     this.#enabled = isEnabled
@@ -537,6 +549,7 @@ export class AuthTable {
     settings.writeUInt8(this.#enabled ? 1 : 0, 0)
     settings.writeDoubleLE(this.#revision, 1)
     stage.set(authRow, settings)
+    this.#hasOwnerFields = undefined
     if (effect !== 'none') this.#forgetPermissions()
     // The listener checks every running watch.
     if (effect === 'narrows') this.#listener?.permissionsChanged()

@@ -205,7 +205,7 @@ export const commandTable: CommandTable = {
     apply: applyStopCorruptMember,
   },
   raiseRevision: {
-    // No other member applies it, and every release can open the resulting state.
+    // No other member applies it. Only the access that it keeps can require a later release.
     since: firstVersion,
     permissions: 'internal',
     changesData: false,

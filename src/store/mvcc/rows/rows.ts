@@ -187,6 +187,7 @@ export const rowFormats = {
   withRules: 6,
   withLeaseUsers: 7,
   withExpandingSchemas: 7,
+  withOwners: 7,
 } as const
 const newestFormat = currentFormat('rows')
 
