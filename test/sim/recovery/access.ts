@@ -1,6 +1,8 @@
-// Rule 7: no procedure lets a removed user or an old password back in, or turns authentication off, where newer
-// access was readable. Here, access only ever narrows, unless the operator passes `--keep-access=false`.
+// Rule 7: no procedure lets a removed user, an old password, old token claims or a former owner back in, or turns
+// authentication off, where newer access was readable. No ownership or binding is lost either.
+// Here, access only ever narrows, unless the operator passes `--keep-access=false`.
 
+import { asProgram } from '../../../src/base/caller.js'
 import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recover.js'
 import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { UserAddOptions } from '../../../src/wire/index.js'
@@ -19,6 +21,10 @@ interface Access {
   readonly users: readonly string[]
   /** When root's password was set. */
   readonly passwordMs: number
+  /** The prefixes of the owner. */
+  readonly owned: readonly string[]
+  /** When the owner set the claims of its job, if that has any. */
+  readonly bindingMs: number | undefined
 }
 
 /** What a prepared seed may serve. */
@@ -29,6 +35,15 @@ interface Expectation {
 }
 
 const users = ['root', 'u1', 'u2', 'u3']
+/** These sort before root, so they are never removed. The owner keeps its first prefix. */
+const owner = 'ann'
+const job = 'a/job'
+const prefixes = ['a/', 'b/', 'c/', 'd/']
+const asOwner = { caller: { user: owner } }
+const bindingAt = (timeMs: number) => ({
+  issuer: 'https://ci.example',
+  claims: [{ name: 'set-at', value: `${Math.floor(timeMs)}` }],
+})
 /** The access at the time of each acknowledged write. */
 const accessAt = new WeakMap<object, Access>()
 const expectations = new WeakMap<DiskRecord, Expectation>()
@@ -49,11 +64,18 @@ export async function addUsers(site: Site): Promise<void> {
     BcryptPasswords.prototype.hash = hash
   })
   await site.complete(auth.change({ userGrantRole: { user: 'root', role: 'root' } }))
+  if (!site.has('owners')) return
+  for (const request of [
+    { name: owner, noPassword: true, own: prefixes },
+    { name: job, binding: bindingAt(0) },
+  ])
+    await site.complete(auth.changeUser({ ...request, create: true }, asProgram))
 }
 
-/** Removes a user, changes root's password, and enables authentication. */
+/** Removes a user, changes root's password, and enables authentication. The owner loses a prefix, and rebinds its job. */
 export async function restrict(site: Site, name: string | undefined): Promise<void> {
-  const last = name && (await accessOf(site, name))?.users.at(-1)
+  const access = name ? await accessOf(site, name) : undefined
+  const last = access?.users.at(-1)
   if (!last) return
   const hashedPassword = btoa(`password-set-at-${Math.floor(site.nowMs)}.`)
   for (const change of [
@@ -62,6 +84,12 @@ export async function restrict(site: Site, name: string | undefined): Promise<vo
     { enable: {} },
   ])
     await site.attempt(site.store(name)?.auth.change(change), 1000)
+  if (access.owned.length === 0) return
+  for (const [request, options] of [
+    [{ name: owner, disown: access.owned.slice(1).slice(-1) }, asProgram],
+    [{ name: job, binding: bindingAt(site.nowMs) }, asOwner],
+  ] as const)
+    await site.attempt(site.store(name)?.auth.changeUser(request, options), 1000)
 }
 
 async function accessOf(site: Site, name: string): Promise<Access | undefined> {
@@ -72,7 +100,11 @@ async function accessOf(site: Site, name: string): Promise<Access | undefined> {
     let saved = ''
     for await (const { blob } of store.snapshot({})) saved += Buffer.from(blob).toString('latin1')
     const passwordMs = Number(/password-set-at-(\d+)\./.exec(saved)?.[1] ?? Infinity)
-    return { isEnabled: store.auth.status().enabled, users, passwordMs }
+    const listed = site.has('owners') ? (await store.auth.listUsers(asProgram)).users : []
+    const owned = listed.find((user) => user.name === owner)?.ownedPrefixes ?? []
+    const claim = listed.find((user) => user.name === job)?.binding?.claims[0]
+    const bindingMs = claim && Number(claim.value)
+    return { isEnabled: store.auth.status().enabled, users, passwordMs, owned, bindingMs }
   }
   return store && site.attempt(read(), 500)
 }
@@ -97,9 +129,12 @@ export function expectAccess(
   const isClear = ledger.eras.every((era) => era === last?.era || last?.era.ancestors.includes(era))
   if (!newest || !isClear) return
   const { authentication, returningUsers = [], passwords = [] } = plan.access?.changes ?? {}
+  const { owners = [], bindings = [] } = plan.access?.changes ?? {}
   const announced = [
     ...returningUsers,
     ...passwords.map((user) => `${user}'s old password`),
+    ...[...owners, ...returningUsers].map((user) => `${user} as an owner`),
+    ...[...bindings, ...returningUsers].map((user) => `${user}'s old claims`),
     ...(authentication === 'off' ? ['anyone'] : []),
   ]
   expectations.set(disk, { newest, announced, isKept: request.keepsAccess !== false })
@@ -113,6 +148,10 @@ export async function opensNoDoor({ site, ledger, groups, report }: Evidence): P
       report('members of one cluster have different users', `${names}`)
     const [access] = served
     if (!access) continue
+    if (access.users.includes(owner) && access.owned[0] !== prefixes[0])
+      report('an ownership is lost', `on ${names}`)
+    if (access.users.includes(job) && access.bindingMs === undefined)
+      report('a token binding is lost', `on ${names}`)
     for (const key of written) accessAt.set(ledger.writes.get(key), access)
     const seed = [...ledger.disks.values()].find((disk) => disk.era === era)
     // Any other procedure, such as an automatic restore, has at least the access of the last write that it kept.
@@ -128,6 +167,10 @@ export async function opensNoDoor({ site, ledger, groups, report }: Evidence): P
     const admitted = [
       ...access.users.filter((user) => !newest.users.includes(user)),
       ...(access.passwordMs < newest.passwordMs ? ["root's old password"] : []),
+      ...(access.owned.some((each) => !newest.owned.includes(each))
+        ? [`${owner} as an owner`]
+        : []),
+      ...(access.bindingMs < newest.bindingMs ? [`${job}'s old claims`] : []),
       ...(newest.isEnabled && !access.isEnabled ? ['anyone'] : []),
     ]
     if (isKept && admitted.length > 0) report('access widens by default', `to ${admitted}`)

@@ -16,6 +16,7 @@ const scenarios = new Set([
   '1 backup: kill a, recover a to, kill a, backup-old, wipe a, recover a backup',
   '1 backup: wipe a, recover a any, wipe a, move a, start a, recover a local',
   '3 users: restrict, blackout, recover a local, move b',
+  '3 backup users owners: kill c, restrict, wait, blackout, old-access c local',
   '3: partition b, blackout, old-disk a, heal, start ab, start c',
   '1 backup: wait, blackout, old-disk a, start a',
   '3 backup: wait, blackout, old-disk a, old-disk b, start ab',

@@ -14,6 +14,7 @@ import * as records from '../../../src/extras/recovery/recover/records.js'
 import { RecoveryProgress } from '../../../src/extras/recovery/running/recovery-progress.js'
 import { DataCopies } from '../../../src/member/data-directory/data-copies.js'
 import * as sources from '../../../src/topics/controller/recovery/choose-source.js'
+import type { Role } from '../../../src/wire/index.js'
 import type { ExplorerBug } from '../run/exploration.js'
 import { backupBugs } from './backup-bugs.js'
 import { programBugs } from './programs/index.js'
@@ -75,6 +76,18 @@ export const recoveryBugs: readonly ExplorerBug[] = [
     steps: '1 backup users: wait, wait, restrict, blackout, recover a to',
     violation: 'rule 7, access widens by default',
     inject: keepOldPasswords,
+  },
+  {
+    name: 'a restore keeps the newest users, but with their old ownerships',
+    steps: '1 backup users owners: wait, wait, restrict, blackout, recover a to',
+    violation: 'rule 7, access widens by default',
+    inject: () => keepRoles((_newest, old) => old),
+  },
+  {
+    name: 'a restore drops the ownerships',
+    steps: '1 backup users owners: wait, wait, restrict, blackout, recover a to',
+    violation: 'rule 7, an ownership is lost',
+    inject: () => keepRoles((newest) => newest.map((role) => ({ ...role, ownedPrefixes: [] }))),
   },
   {
     name: 'a restore ignores the mark of an abandoned backup',
@@ -180,6 +193,16 @@ function keepOldPasswords(): Disposable {
       (user) => found.source.auth.users.find(({ name }) => name.equals(user.name)) ?? user,
     )
     return { ...plan, keptAccess: { ...plan.keptAccess, users } }
+  })
+}
+
+function keepRoles(choose: (newest: readonly Role[], old: readonly Role[]) => readonly Role[]) {
+  const { planAccess } = access
+  return vi.spyOn(access, 'planAccess').mockImplementation((facts, given, found, keepsAccess) => {
+    const plan = planAccess(facts, given, found, keepsAccess)
+    if (plan.action !== 'seed' || !plan.keptAccess) return plan
+    const roles = choose(plan.keptAccess.roles, found.source.auth.roles)
+    return { ...plan, keptAccess: { ...plan.keptAccess, roles } }
   })
 }
 

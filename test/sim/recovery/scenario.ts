@@ -20,6 +20,7 @@ export function drawScenario(seed: number, members?: number): Scenario {
   if (below(3) === 0) chosen.push('wal')
   if (seed % 11 < 5 && chosen.includes('backup')) chosen.push('loopback')
   if (seed % 4 === 0) chosen.push('users')
+  if (seed % 8 === 0) chosen.push('owners')
   if (seed % 3 === 0) chosen.push('topics')
   if (seed % 5 < 2) chosen.push('programs')
   if (seed % 7 < 2 && chosen.includes('backup')) chosen.push('clocks')

@@ -17,7 +17,7 @@ import {
 import type { MachineDisk } from '../world/machine-disk.js'
 import { Backup, keyFile, writtenRange } from './backup.js'
 
-/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, loopback peer URLs, users, topics, connected programs, and wrong clocks with `--to TIME`. */
+/** A continuous backup, its encryption, `init`'s automatic repairs, a separate WAL disk, loopback peer URLs, users, owners among them, topics, connected programs, and wrong clocks with `--to TIME`. */
 export const features = [
   'backup',
   'keys',
@@ -25,6 +25,7 @@ export const features = [
   'wal',
   'loopback',
   'users',
+  'owners',
   'topics',
   'programs',
   'clocks',
