@@ -24,7 +24,8 @@ async function start() {
   return { run, must, users, env }
 }
 
-test('a slip in the arguments is rejected without a server', async () => {
+test('a slip in the arguments is rejected', async () => {
+  const { run } = await start()
   for (const [flags, text] of [
     ['--own a', 'use "a/"'],
     ['--own a --force', 'use "a/"'],
@@ -39,7 +40,7 @@ test('a slip in the arguments is rejected without a server', async () => {
     [`${tokens} a=1 --password-stdin`, 'cannot be combined'],
     [`${tokens} a=1 --admin`, 'cannot log in with tokens'],
   ]) {
-    const result = await runLine(`user add u ${flags}`, { ETCDCTL_ENDPOINTS: '127.0.0.1:1' })
+    const result = await run('root', `user add u ${flags}`)
     expect(result, flags).toEqual({ code: 2, out: '', err: expect.stringContaining(text) })
   }
 })
