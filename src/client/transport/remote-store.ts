@@ -311,7 +311,9 @@ export class RemoteStore implements StoreCalls, Rpc {
         // Without a link, it was the login that failed, and the request was never sent.
         if (!this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
         if (this.#channel.shouldGiveUp(error, startMs)) throw error
-        unreachable = hasCode(error, 'unreachable', 'learner-refuses') ? error : undefined
+        unreachable = hasCode(error, 'unreachable', 'learner-refuses', 'login-keys-unavailable')
+          ? error
+          : undefined
         onRetry?.(error)
       }
       await pause(this.#clock, this.#channel.retryDelayMs(failures), signal)
@@ -351,7 +353,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   }
 }
 
-/** Reports a timeout as `unreachable` or `learner-refuses` if no server took the request. */
+/** If no server took the request, reports why instead of a timeout. */
 function errorOfTimeout(reason: unknown, unreachable: MetastoreError | undefined): unknown {
   const isLate = hasCode(reason, 'deadline-exceeded', 'request-timed-out')
   return isLate && unreachable !== undefined ? unreachable : reason
