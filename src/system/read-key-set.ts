@@ -30,7 +30,7 @@ export async function readKeySet(source: KeySetSource, cancel: CancelSignal): Pr
     return await readText(response)
   } catch (error) {
     // With several addresses, Node reports their errors under an empty message.
-    throw error instanceof AggregateError ? error.errors[0] : error
+    throw (error as Partial<AggregateError>).errors?.[0] ?? error
   } finally {
     request.destroy()
   }

@@ -230,7 +230,7 @@ const table: MethodTable = {
     Change: write('owners', ['metastore/rules/change']),
   },
   'metastore.v1.Users': {
-    Change: write('users', ['metastore/users/change']),
+    Change: write('owners', ['metastore/users/change']),
     List: read('users', ['metastore/users/list']),
   },
   'metastore.v1.Topics': {

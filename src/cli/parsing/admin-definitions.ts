@@ -128,7 +128,8 @@ const user = {
     {
       name: 'passwd',
       summary: "Change a user's password",
-      details: 'A password replaces a token login. To change claims, use `user add --issuer`.',
+      details:
+        'A password replaces a token login. To change claims, use `user add NAME --issuer URL --claim NAME=VALUE`.',
       operands: [userName],
       flags: [passwordStdinFlag, ...changeFlags],
     },

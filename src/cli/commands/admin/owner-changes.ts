@@ -92,7 +92,8 @@ export async function revokeAtomically(
   const [name = ''] = command.operands
   const dryRun = flags['dry-run']
   const before = directory.users.get(name)
-  const [held, owned] = [before?.permissions ?? [], before?.ownedPrefixes ?? []]
+  const held = before?.permissions ?? []
+  const owned = before?.ownedPrefixes ?? []
   const isHeld = (each: Permission) =>
     held.some((other) => hasSameKeys(each, other) && each.permType === other.permType)
   const named = permissionsOf(flags).map((each) => (isHeld(each) ? each : narrowToTopic(each)))

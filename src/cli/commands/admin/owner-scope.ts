@@ -98,7 +98,7 @@ function explained(cause: unknown, { isAdmin, owned }: UserDirectory, change: Us
     )
   }
   return denial(
-    `${user} has access beyond what you can give, so you cannot remove it or change its login; revoke its access with \`metastore user remove\` and --read, --write or --own, or ${askAdmin}`,
+    `${user} has access beyond what you can give, so you cannot remove it or change its login; revoke its access with \`metastore user remove NAME\` and --read, --write or --own, or ${askAdmin}`,
     cause,
   )
 }

@@ -159,7 +159,7 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
 function checkPromotion({ name, binding, ownerPrefix }: UserAccess, trustsTeam: boolean): void {
   if (binding !== undefined) {
     throw new Error(
-      `user ${quote(name)} logs in with tokens, which an administrator cannot; first give it a password with \`metastore user passwd\``,
+      `user ${quote(name)} logs in with tokens, which an administrator cannot; first give it a password with \`metastore user passwd ${shellWord(name)}\``,
     )
   }
   if (ownerPrefix === '' || trustsTeam) return

@@ -9,7 +9,8 @@ const fixedAdvice = {
   stable: "These are the stable values, so there is no change to undo; check the program's log.",
   hidden:
     'The change is in a prefix that you may not read; ask a user who may to run this command.',
-  'no-history': 'No earlier valid state is in the history, which may be compacted; write valid settings instead.',
+  'no-history':
+    'No earlier valid state is in the history, which may be compacted; write valid settings instead.',
   leased: 'The key belongs to a lease, which an undo skips; correct the client that writes it.',
   offsets: "The key holds a consumer's offsets, which an undo skips; make the schema ignore it.",
   record: 'The key holds rollout state, which an undo skips; make the schema ignore it.',

@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net'
 import { resolve } from 'node:path'
+import { parseUrl } from '../../../base/network/url.js'
 import { readWith, type ValueSchema } from './values.js'
 
 /** Where an issuer's JSON Web Key Set comes from. Paths are absolute. */
@@ -57,11 +58,11 @@ function readSource(fields: ReadonlyMap<string, string>): KeySetSource | string 
   if ((path === undefined) === (urlText === undefined)) {
     return 'must have either jwks-file or jwks-url'
   }
-  const url = URL.parse(urlText ?? '')
+  const url = parseUrl(urlText ?? '')
   const isSecure = url?.protocol === 'https:'
   if (caPath !== undefined && !isSecure) return 'must have an https jwks-url to use ca-file'
   if (path !== undefined) return { path: resolve(path) }
-  if (url === null || !(isSecure || (url.protocol === 'http:' && isLoopback(url.hostname)))) {
+  if (url === undefined || !(isSecure || (url.protocol === 'http:' && isLoopback(url.hostname)))) {
     return 'must have an https jwks-url, or an http one on loopback'
   }
   if (url.username || url.password) return 'must not have a user or password in jwks-url'

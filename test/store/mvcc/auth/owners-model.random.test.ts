@@ -24,7 +24,9 @@ const prefixes = ['a/', 'a/x/', 'a/x/y/', 'a/z/', 'ab/', 'b/', 'b/x/']
 /** Each prefix, a key inside it, and its neighbours on both sides. */
 const keys = [
   ...prefixes.flatMap((prefix) => [prefix, `${prefix}k`, prefix.slice(0, -1), endOf(prefix)]),
-  ...['\0', 'z', '__metastore/k'],
+  '\0',
+  'z',
+  '__metastore/k',
 ]
 
 function endOf(prefix: string): string {
