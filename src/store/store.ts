@@ -129,6 +129,8 @@ export interface Auth {
   readonly isEnabled: boolean
   /** Calls `listener` when authentication is turned off, and possibly again while it is off. */
   onDisabled(listener: () => void): void
+  /** Calls `listener` when a user is deleted, or its password or token binding changes. */
+  onLoginChanged(listener: (user: string) => void): void
   /** Whether the user has the root role, as far as this member knows. */
   isRoot(user: string | undefined): boolean
   /**

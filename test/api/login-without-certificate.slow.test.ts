@@ -144,6 +144,48 @@ test('a user who is granted the root role gains nothing from it', async () => {
   await expectRejected(ann, ['/etcdserverpb.Maintenance/Hash'], denied)
 })
 
+test.each([
+  ['/etcdserverpb.KV/RangeStream', { userGrantRole: { user: 'ann', role: 'root' } }, denied],
+  ['/metastore.v1.Topics/AppendMany', { disable: {} }, denied],
+  [
+    '/etcdserverpb.KV/RangeStream',
+    { userChangePassword: { name: 'ann', password: 'new' } },
+    'etcdserver: invalid auth token',
+  ],
+])('%s rejects a request that was held back until after %j', async (path, change, error) => {
+  const { open, store } = await start()
+  const session = open()
+  const ann = withToken(session, await logIn(session, 'ann', 'hers'))
+  using identified = vi.spyOn(store.auth, 'identify')
+  const call = ann.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+  const message = new Promise<string>((resolve) => {
+    const onFields = (fields) => 'grpc-status' in fields && resolve(fields['grpc-message'] ?? '')
+    call.on('response', onFields).on('trailers', onFields).resume()
+  })
+  // Calls on one connection start in order.
+  await sendGrpc(ann, '/etcdserverpb.Auth/AuthStatus', {})
+  expect(identified.mock.calls.length).toBeGreaterThan(1)
+  await store.auth.change(change)
+  const request = path.includes('KV') ? [0, 0, 0, 0, 3, 10, 1, 97] : [0, 0, 0, 0, 0]
+  call.end(Buffer.from(request))
+  expect(decodeURIComponent(await message)).toBe(error)
+})
+
+test('a certificate no longer logs in a user who is bound to tokens', async () => {
+  const { open, store } = await start()
+  const session = open(await authority.issue({ commonName: 'ann' }))
+  const get = () => sendGrpc(session, '/etcdserverpb.KV/Range', { key })
+  const admission = store.auth.admissionOf(store.auth.identify(() => ({ commonName: 'ann' })))
+  expect((await get()).isOk).toBe(true)
+  const binding = { issuer: 'https://ci.example', claims: [{ name: 'id', value: '42' }] }
+  await store.auth.changeUser({ name: 'ann', binding })
+  expect((await get()).text).toBe('etcdserver: user name is empty')
+  // A member that lags has forwarded this one.
+  expect(() => store.auth.confirm(admission, 'user')).toThrow('user name is empty')
+  await store.auth.changeUser({ name: 'ann', noPassword: true })
+  expect((await get()).isOk).toBe(true)
+})
+
 test('turning authentication off shuts out clients without a certificate, and only them', async () => {
   const { open, store } = await start()
   const session = open()

@@ -36,12 +36,14 @@ export function certificateGate(store: Store): Interceptor {
       lasting.add(context)
       context.onEnd(() => lasting.delete(context))
     }
-    if (kind !== 'bidi-stream') return { onCall }
+    if (kind === 'unary') return { onCall }
     return {
       onCall,
-      /** The user may have been granted the root role since the stream began. */
+      /** A client can open a stream, and hold back its request until it would gain more by it. */
       onRequest(_request, context) {
-        if (context.peer.lacksCertificate) rejectRoot(store, context.caller)
+        if (!context.peer.lacksCertificate) return
+        requireAuthentication(store)
+        rejectRoot(store, context.caller)
       },
     }
   }

@@ -2,8 +2,9 @@
 import { anonymous, type Caller } from '../../base/caller.js'
 import { crc32 } from '../../base/encoding/crc32.js'
 import { MetastoreError } from '../../base/errors/errors.js'
-import { type Admission, TokenBinding } from '../../wire/index.js'
+import type { Admission } from '../../wire/index.js'
 import type { AuthTable, RequiredPermission } from '../mvcc/index.js'
+import { credentialOf } from './logins.js'
 
 /** See `Auth.admissionOf`. */
 export function admissionOf(table: AuthTable, caller: Caller): Admission | undefined {
@@ -28,6 +29,9 @@ export function confirmAdmission(
   if (token !== undefined && token.passwordChecksum !== passwordChecksum(table, user)) {
     throw new MetastoreError('invalid-auth-token')
   }
+  if (token === undefined && table.bindingOf(user) !== undefined) {
+    throw new MetastoreError('user-name-empty')
+  }
   table.require({ ...anonymous, user, authRevision: token?.authRevision || undefined }, permission)
 }
 
@@ -38,8 +42,7 @@ function isNewer(table: AuthTable, { authRevision, authEnabled }: Admission): bo
     : table.revision > authRevision
 }
 
-/** A binding takes the place of a password. */
 function passwordChecksum(table: AuthTable, name: string): number | undefined {
   const user = table.user(name)
-  return user && crc32(user.binding ? TokenBinding.encode(user.binding) : user.password)
+  return user && crc32(credentialOf(user))
 }

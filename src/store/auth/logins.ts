@@ -1,8 +1,14 @@
+import { TokenBinding, type User } from '../../wire/index.js'
 import type { AuthTable } from '../mvcc/index.js'
 
 /** Proof that a user was authenticated, which open streams keep after their token expires. */
 export interface Login {
-  readonly passwordHash: Buffer
+  readonly credential: Buffer
+}
+
+/** The password hash, or the token binding that takes its place. Empty if the user has neither. */
+export function credentialOf({ binding, password }: User): Buffer {
+  return binding ? TokenBinding.encode(binding) : password
 }
 
 /** The logins behind open streams. All streams of a user share one, so none needs releasing. */
@@ -13,7 +19,7 @@ export class Logins {
   of(name: string, table: AuthTable): Login | undefined {
     const user = table.user(name)
     if (user === undefined) return undefined
-    const login = this.#logins.get(name) ?? { passwordHash: user.password }
+    const login = this.#logins.get(name) ?? { credential: credentialOf(user) }
     this.#logins.set(name, login)
     return login
   }
@@ -29,12 +35,16 @@ export class Logins {
 
   /**
    * Call when changes may have been skipped, as by a snapshot. Hashes are salted, so they also
-   * reveal a re-created user, unless it has no password.
+   * reveal a re-created user, unless it has no password. Returns the names of the revoked logins.
    */
-  revokeChanged(table: AuthTable): void {
-    for (const [name, { passwordHash }] of this.#logins) {
-      const isSame = passwordHash.length > 0 && table.user(name)?.password.equals(passwordHash)
-      if (!isSame) this.#logins.delete(name)
+  revokeChanged(table: AuthTable): string[] {
+    const revoked: string[] = []
+    for (const [name, { credential }] of this.#logins) {
+      const user = table.user(name)
+      if (credential.length > 0 && user && credentialOf(user).equals(credential)) continue
+      this.#logins.delete(name)
+      revoked.push(name)
     }
+    return revoked
   }
 }

@@ -88,6 +88,7 @@ export class FakeStore implements Store {
     untilCurrent: async () => {},
     require: () => {},
     onDisabled: () => {},
+    onLoginChanged: () => {},
     change: (request, options) =>
       this.#answer('auth.change', request, options, ChangeAuthResponse.create({ header })),
     authenticate: (request, options) =>
