@@ -35,7 +35,7 @@ import { checkScope, sendChange } from './owner-scope.js'
 import { rejectRemovedName } from './removed-names.js'
 import { bindingJson, bindingOf, describeBinding } from './token-binding.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
-import { readDirectory, type UserDirectory } from './user-directory.js'
+import { readDirectory, teamOf, type UserDirectory } from './user-directory.js'
 import { countLeases, revokeLeases } from './user-leases.js'
 
 const asRead = { repeatable: true }
@@ -110,13 +110,13 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   const wanted = flags.force ? prefixes : prefixes.map(narrowToTopic)
   return withStore(command, process, async (store) => {
     const directory = await readDirectory(store)
-    const before = directory.users.get(name)
-    // Only the atomic request checks that a team is trusted.
-    const isInTeam = Boolean(before?.ownerPrefix) && !flags.admin
+    const team = teamOf(directory, name)
+    // Between etcd's requests, an owner could set the login of a user that has no access yet.
+    const isInTeam = team !== undefined && !flags.admin
     if (!directory.isAdmin || isInTeam || flags.own.length > 0 || flags.issuer !== undefined) {
       return addAtomically(store, directory, wanted, command, process)
     }
-    if (flags.admin && before !== undefined) checkPromotion(before, flags['trust-team'])
+    if (flags.admin) checkPromotion(directory, name, flags['trust-team'])
     const created = (await readRoles(store, name)) === undefined
     if (created && !flags['reuse-name']) await rejectRemovedName(store, name)
     const held = await readRole(store, role)
@@ -156,15 +156,17 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   })
 }
 
-function checkPromotion({ name, binding, ownerPrefix }: UserAccess, trustsTeam: boolean): void {
-  if (binding !== undefined) {
+function checkPromotion(directory: UserDirectory, name: string, trustsTeam: boolean): void {
+  const user = directory.users.get(name)
+  if (user?.binding !== undefined) {
     throw new Error(
       `user ${quote(name)} logs in with tokens, which an administrator cannot; first give it a password with \`metastore user passwd ${shellWord(name)}\``,
     )
   }
-  if (ownerPrefix === '' || trustsTeam) return
+  const team = teamOf(directory, name)
+  if (team === undefined || trustsTeam || user?.isRoot) return
   throw new Error(
-    `an owner of ${quote(ownerPrefix)} set the login of ${quote(name)}, and would become an administrator too; use another user, or add --trust-team`,
+    `an owner of ${quote(team)} may control the login of ${quote(name)}, and would become an administrator too; use a name outside that prefix, or add --trust-team`,
   )
 }
 

@@ -29,6 +29,12 @@ export async function readDirectory(store: RemoteStore): Promise<UserDirectory> 
   return { caller, isAdmin, owned: self?.ownedPrefixes ?? [], users }
 }
 
+/** The prefix whose owners have set this user's login, or could. Only administrators see every owner. */
+export function teamOf({ users }: UserDirectory, name: string): string | undefined {
+  const owned = users.values().flatMap(({ ownedPrefixes }) => ownedPrefixes)
+  return users.get(name)?.ownerPrefix || owned.find((prefix) => isInside(name, [prefix]))
+}
+
 /** Whether this name or prefix is strictly inside one of the prefixes. */
 export function isInside(name: string, prefixes: readonly string[]): boolean {
   return prefixes.some((prefix) => name !== prefix && name.startsWith(prefix))

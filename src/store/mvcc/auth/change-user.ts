@@ -101,9 +101,10 @@ function requireTrust({ ownerPrefix }: User, request: ChangeUserRequest): void {
   if (ownerPrefix === undefined || request.trustTeam) return
   const granted = [...request.grant, ...request.own.map(ownerPermission)]
   if (granted.every((each) => isRangeInside(each, [ownerPrefix]))) return
+  // The caller may be another team's owner, who must not learn the prefix.
   throw new Rejection(
     'team-not-trusted',
-    `an owner of ${quote(ownerPrefix)} set the login of ${quote(request.name)}, and would gain this access too: use another user, or add --trust-team`,
+    `an owner set the login of ${quote(request.name)}, and would gain this access too: use another user, or add --trust-team`,
   )
 }
 

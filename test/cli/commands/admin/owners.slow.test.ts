@@ -1,4 +1,6 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { RemoteStore } from '../../../../src/client/transport/remote-store.js'
+import { AuthService } from '../../../../src/wire/generated/services.js'
 import { createMetastore } from '../../../support/embedded-server.js'
 import { runLine } from '../../../support/run-command.js'
 
@@ -82,10 +84,39 @@ test('an owner who oversteps is told what to do, also in a dry run', async () =>
   await must('ann', 'user remove a/ci --write a/prod/')
 })
 
+test.for([
+  ['--read b/', 0],
+  ['--admin', 1],
+])('an owner cannot take over a user while root adds it with %s', async ([flag, code]) => {
+  const { run, users } = await start()
+  const takeovers = []
+  const { call } = RemoteStore.prototype
+  using _spy = vi.spyOn(RemoteStore.prototype, 'call').mockImplementation(async function (...args) {
+    const response = await call.apply(this, args)
+    if (args[0] === AuthService.userAdd || args[1]?.create) {
+      takeovers.push((await run('ann', 'user passwd a/new --password-stdin', 'mine')).code)
+    }
+    return response
+  })
+  const result = await run('root', `user add a/new ${flag} --password-stdin`)
+  expect([result.code, takeovers]).toEqual([code, code === 0 ? [1] : []])
+  expect((await users()).find(({ name }) => name === 'a/new')?.team).toBeUndefined()
+})
+
+test("an administrator named inside a team's prefix needs --trust-team once", async () => {
+  const { run, must } = await start()
+  expect((await run('root', 'user add a/ops --admin --password-stdin')).err).toContain('--trust')
+  await must('root', 'user add a/ops --admin --password-stdin --trust-team')
+  await must('root', 'user add a/ops --admin')
+  await must('root', 'user add b/ops --admin --password-stdin')
+})
+
 test("another team's owner needs --trust-team too", async () => {
   const { run, must } = await start()
   await must('root', 'user add bob --own b/')
-  expect((await run('bob', 'user add a/ci --read b/')).err).toContain('--trust-team')
+  const { err } = await run('bob', 'user add a/ci --read b/')
+  expect(err).toContain('--trust-team')
+  expect(err).not.toContain('"a/"')
   await must('bob', 'user add a/ci --read b/ --trust-team')
 })
 
