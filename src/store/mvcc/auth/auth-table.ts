@@ -112,6 +112,14 @@ export class AuthTable {
     return [...this.#roles.keys()].sort(byBytes)
   }
 
+  get users(): ReadonlyMap<string, User> {
+    return this.#users
+  }
+
+  get roles(): ReadonlyMap<string, Role> {
+    return this.#roles
+  }
+
   user(name: string): User | undefined {
     return this.#users.get(name)
   }

@@ -197,7 +197,7 @@ function requireRoom(table: AccessView, request: ChangeUserRequest, role: Role |
   const { name, create } = request
   for (const team of teamsChangedBy(table, request)) {
     if (create && name.startsWith(team)) {
-      const users = table.userNames.filter((each) => each.startsWith(team))
+      const users = [...table.users.keys()].filter((each) => each.startsWith(team))
       if (users.length >= usersPerTeam) throw limitReached(team, `${usersPerTeam} users`)
     }
     if (role === undefined) continue
@@ -207,7 +207,7 @@ function requireRoom(table: AccessView, request: ChangeUserRequest, role: Role |
       0
     const added = countIn(role) - countIn(table.role(personalRole(name)))
     if (added <= 0) continue
-    const total = table.roleNames.reduce((sum, each) => sum + countIn(table.role(each)), added)
+    const total = table.roles.values().reduce((sum, each) => sum + countIn(each), added)
     if (total > permissionsPerTeam) throw limitReached(team, `${permissionsPerTeam} permissions`)
   }
 }
@@ -220,7 +220,7 @@ function isRevoked(prefix: string, { revoke }: ChangeUserRequest): boolean {
 /** Whether another user holds this user's personal role. */
 function isRoleShared(table: AccessView, name: string): boolean {
   const role = personalRole(name)
-  return table.userNames.some((other) => other !== name && table.user(other)?.roles.includes(role))
+  return table.users.entries().some(([other, { roles }]) => other !== name && roles.includes(role))
 }
 
 function isSameUser(user: User, other: User | undefined): boolean {

@@ -88,8 +88,9 @@ export function keysOfPrefix(prefix: string): { start: ByteString; end: ByteStri
 
 /** The part of the auth table that decides what an owner may see and change. */
 export interface AccessView {
-  readonly userNames: readonly string[]
-  readonly roleNames: readonly string[]
+  /** In an order that differs between members. */
+  readonly users: ReadonlyMap<string, User>
+  readonly roles: ReadonlyMap<string, Role>
   user(name: string): User | undefined
   role(name: string): Role | undefined
   ownedBy(user: string): readonly string[]

@@ -17,9 +17,9 @@ import {
  */
 export function visibleUsers(table: AccessView, actor: string | undefined): UserAccess[] {
   const owned = actor === undefined ? [] : table.ownedBy(actor)
-  const names = actor === undefined || owned.length > 0 ? table.userNames : [actor]
+  const names = actor === undefined || owned.length > 0 ? [...table.users.keys()] : [actor]
   const ownedKeys = new KeySet(owned.map(keysOfPrefix))
-  return names.flatMap((name) => {
+  const visible = names.flatMap((name) => {
     const user = table.user(name)
     if (user === undefined) return []
     const access = accessOf(table, name, user)
@@ -38,6 +38,7 @@ export function visibleUsers(table: AccessView, actor: string | undefined): User
       ownedPrefixes: [...ownedPrefixes].sort(byBytes),
     })
   })
+  return visible.sort((left, right) => byBytes(left.name, right.name))
 }
 
 function accessOf(table: AccessView, name: string, user: User): UserAccess {

@@ -1,8 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { anonymous } from '../../../../src/base/caller.js'
 import { toByteString } from '../../../../src/base/encoding/bytes.js'
 import { AuthTable } from '../../../../src/store/mvcc/auth/auth-table.js'
-import { hasOwnerFields, visibleUsers } from '../../../../src/store/mvcc/index.js'
+import { hasOwnerFields, planUserChange, visibleUsers } from '../../../../src/store/mvcc/index.js'
 import {
   ChangeAuth,
   ChangeUserRequest,
@@ -290,6 +290,17 @@ test('an owner sees only the access inside its prefix, and other users only them
     permissions: [under('a/s/', READWRITE)],
     ownedPrefixes: ['a/s/'],
   })
+})
+
+test("an owner's dry runs and lists, which are not paced, sort no other team's names", () => {
+  const { table, by } = openTable()
+  for (let at = 0; at < 100; at++) by('root', `b/${(at * 37) % 100}`, { ...login, own: ['b/'] })
+  const request = ChangeUserRequest.create({ name: 'a/new', ...login, grant: [range('a/k')] })
+  using compare = vi.spyOn(Buffer, 'compare')
+  planUserChange(table, 'ann', request)
+  planUserChange(table, 'ann', ChangeUserRequest.create({ name: 'a/ci', remove: true }))
+  visibleUsers(table, 'ann')
+  expect(compare.mock.calls.length).toBeLessThan(20)
 })
 
 test('the fields of owners are detected', () => {
