@@ -83,7 +83,7 @@ interface UserDialogProps extends ChangingProps {
   readonly user: User
   /** The names of all roles. */
   readonly roles: readonly string[]
-  /** The prefix whose owners have set the user's login. */
+  /** The prefix whose owners may have set the user's login. */
   readonly ownerPrefix: Bytes | undefined
 }
 

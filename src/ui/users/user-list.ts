@@ -33,6 +33,15 @@ export async function listUsers(server: Server): Promise<ListedUser[]> {
   }))
 }
 
+/** The prefix whose owners have set this user's login, or may have since the list was read. */
+export function teamOf(users: readonly ListedUser[], name: string): Bytes | undefined {
+  const bytes = bytesOf(name)
+  return (
+    users.find((each) => each.name === name)?.ownerPrefix ??
+    users.flatMap(({ owned }) => owned).find((each) => bytes !== each && bytes.startsWith(each))
+  )
+}
+
 /** The prefixes that the current user owns. */
 export async function readOwned(server: Server): Promise<readonly Bytes[]> {
   return (await listUsers(server)).find(({ name }) => name === server.user)?.owned ?? []

@@ -5,7 +5,7 @@ import { Ownership } from './ownership.js'
 import { PermissionText } from './permission-text.js'
 import { RoleDialog } from './role-dialog.js'
 import { NewDialog, UserDialog } from './user-dialog.js'
-import { type ListedUser, listUsers } from './user-list.js'
+import { type ListedUser, listUsers, teamOf } from './user-list.js'
 import { type Access, type Role, readAccess } from './user-store.js'
 
 /** The open dialog. An empty name creates a new entry. */
@@ -94,7 +94,7 @@ function OpenedDialog({ opened, access, onOpen, onChanged, onClose }: OpenedDial
         key={name}
         user={user}
         roles={roles}
-        ownerPrefix={access.listed.find((each) => each.name === name)?.ownerPrefix}
+        ownerPrefix={teamOf(access.listed, name)}
         onChanged={onChanged}
         onClose={onClose}
       />
