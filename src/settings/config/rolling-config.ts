@@ -206,9 +206,9 @@ export class RollingConfig<Values, Value> {
     else if (!job && this.follower.isOnTrial) {
       host.warn(unaskedWarning)
       this.follower.crashed('the process ended without a stop signal')
-    }
+    } else if (!job) this.follower.quit()
     // A job may have done its work with the object that it started with.
-    else if (job && this.#changes === 1) this.follower.completed()
+    else if (this.#changes === 1) this.follower.completed()
   }
 
   #note(rejection: { snapshot: PrefixSnapshot; reason: string } | undefined): void {

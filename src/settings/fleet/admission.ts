@@ -81,7 +81,9 @@ function failingAmong(
   const exited = members.filter(
     (each) => each.hasLeft && each.health === 'down' && runs(each, stable),
   )
-  const vacancies = Math.max(0, exited.length - Math.max(0, record.wave.length - 1))
+  // A lost instance has used its place, or a change that kills would get one more process each time.
+  const rescued = Math.max(0, record.wave.length + trial.lost - 1)
+  const vacancies = Math.max(0, exited.length - rescued)
   return [...down, ...candidates.filter(({ health }) => health === 'waiting').slice(0, vacancies)]
 }
 

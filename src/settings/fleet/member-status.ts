@@ -42,7 +42,7 @@ export interface MemberStatus {
   readonly failure?: MemberFailure | undefined
   /** The trial after whose failure the program has become ready. */
   readonly recoveredIn?: number | undefined
-  /** The trial's `lastBake`, once the instance has known of it for the bake time or finished a job. */
+  /** The trial's `lastBake`, once the instance has known of it for the bake time or finished a job. In the first bake, a finished job gives the trial's ID. */
   readonly outlasted?: number | undefined
   /** The program has the values of the trial and is not down yet, but its last probe has failed. */
   readonly isFaltering?: boolean | undefined

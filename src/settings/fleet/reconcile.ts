@@ -227,7 +227,7 @@ function conclude(record: RolloutRecord, facts: Facts, wasBaking: boolean): Roll
 /** @param wasBaking says that the trial has not spread before this step */
 function hasSucceeded(
   record: RolloutRecord,
-  { version, stage, lost, lastBake }: Trial,
+  { id, version, stage, lost, lastBake }: Trial,
   members: readonly Member[],
   wasBaking: boolean,
 ): boolean {
@@ -236,7 +236,12 @@ function hasSucceeded(
   const isDone = (each: Member): boolean =>
     isHealthy(each) && runs(each, version) && (each.health === 'proven' || !isAhead(each, record))
   if (stage.name === 'baking') return live.length > 0 && live.every(isDone)
-  if (wasBaking) return live.every(isDone)
+  if (wasBaking) {
+    // An instance that has just left may have held a lock, so its successor needs the last bake.
+    const hasShrunk = members.some((each) => each.hasLeft && !runs(each, version))
+    const isJobDone = members.some(({ outlasted }) => outlasted === id)
+    return live.every(isDone) && (isJobDone || !hasShrunk)
+  }
   if (lost === 0 && members.length > 0 && members.every(isDone)) return true
   // Instances have come or gone, so the reports alone do not show that the bake time has passed.
   if (lastBake === undefined || !members.some(({ outlasted }) => outlasted === lastBake)) {

@@ -24,8 +24,9 @@ export class BakeProgress {
   }
 
   /** Call with each record while the program has the values of the trial. The result overrides the status. */
-  statusOf({ stage, lastBake, pioneers = [] }: Trial, checkup: Checkup): Partial<MemberStatus> {
+  statusOf({ id, stage, lastBake, pioneers = [] }: Trial, checkup: Checkup): Partial<MemberStatus> {
     const { name } = this.#options
+    if (stage.name === 'baking' && checkup.hasFinished) return { outlasted: id }
     if (stage.name === 'baking' && pioneers.includes(name)) {
       return { bakeLeftMs: roundedUp(checkup.bakeLeftMs) }
     }

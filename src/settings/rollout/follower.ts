@@ -48,6 +48,8 @@ interface Run<Values> {
   readonly isSwitch: boolean
   /** As of the last update. */
   seen: 'starting' | 'serving' | 'down'
+  /** It is ending without an error or a stop signal, and is not a job. */
+  hasQuit?: boolean
 }
 
 type Presence =
@@ -183,7 +185,14 @@ export class Follower<Values> {
       this.#options.report(`the trial counts this as a failure: ${unaskedExitReason}`)
       this.crashed(unaskedExitReason)
     }
+    this.quit()
     return undefined
+  }
+
+  /** The program is ending unasked, without an error. Unless it is a job, a trial treats it as down. */
+  quit(): void {
+    const run = this.#active
+    if (run !== undefined) run.hasQuit = !this.#options.isJob
   }
 
   /** Whether the program has the values of a trial that is running. */
@@ -220,6 +229,7 @@ export class Follower<Values> {
   resume(): void {
     if (this.#presence.kind !== 'idle') return
     this.#presence = { kind: 'present' }
+    if (this.#run !== undefined) this.#run.hasQuit = false
     this.#update()
   }
 
@@ -435,7 +445,7 @@ export class Follower<Values> {
       run && this.#has(run, choiceOf(view?.trial)) && trial?.version.id,
     ].filter((id) => typeof id === 'number')
     const isOnTrial = run !== undefined && this.#isOnTrial(run)
-    const health = run?.checkup.health ?? 'waiting'
+    const health = run?.hasQuit && isRunning(trial) ? 'down' : (run?.checkup.health ?? 'waiting')
     const hasTrial = trial && run && runs.includes(trial.version.id)
     const lost = isRunning(trial) && view?.trial?.kind === 'lost' ? trial?.version : undefined
     return {

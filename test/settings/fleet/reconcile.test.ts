@@ -225,6 +225,20 @@ test('one new instance follows early for each that has exited with the stable va
   expect(next(admitted, members)).toMatchObject({ wave: ['a', 'd'], invited: [] })
 })
 
+test('an instance that followed early and is lost leaves no place for another', () => {
+  const waiting = member('c', { health: 'waiting', runs: [] })
+  const members = [ahead('a'), member('b', { health: 'down', hasLeft: true }), waiting]
+  expect(next(trying(baking, ['a', 'd']), members)).toMatchObject({ wave: ['a'], invited: [] })
+})
+
+test.for<[string, Member[], boolean]>([
+  ['it is alone', [proven('a')], true],
+  ['another has just left', [proven('a'), member('b', { hasLeft: true })], false],
+  ['it finishes a job', [proven('a', { outlasted: 3 }), member('b', { hasLeft: true })], true],
+])('whether the only live instance bakes once if %s', ([, members, isStable]) => {
+  expect(next(trying(baking, ['a']), members).stable.id).toBe(isStable ? 2 : 1)
+})
+
 test('nobody gets a change while an instance is down with it', () => {
   const members = [...fleetOf(8), ahead('a', { health: 'down' })]
   expect(invitedBy(next(trying(spreading), members))).toEqual(['a'])

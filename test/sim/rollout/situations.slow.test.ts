@@ -88,6 +88,24 @@ test.for([
     first,
     'failed',
   ],
+  [
+    'the holder of a lock exits just before the only other instance ends its bake',
+    '2 brief: set a solo, sleep 11, crash oldest, guard',
+    first,
+    'failed',
+  ],
+  [
+    'the password changes, and Node services close before they fail',
+    '2 node closing: rekey 70, sleep 45',
+    'good-1 good-2 good-4',
+    'spreading',
+  ],
+  [
+    'the password changes, and programs fail with exit code 0',
+    '2 piped: rekey 70, sleep 45',
+    'good-1 good-2 good-4',
+    'spreading',
+  ],
   ['the password changes', '3 ready: rekey 70, sleep 45', 'good-1 good-2 good-4', 'spreading'],
   [
     'the values change more often than the bake time',
@@ -184,6 +202,13 @@ test('a new process stays down if the change is halted, and the stable values ar
     stored: 'soon-4 good-2 good-3',
     trials: 'failed',
   })
+})
+
+test('a change that kills containers gets no further process for each one that is lost', async () => {
+  const { trials } = await outcomeOf(
+    '3 brief uncached needy flaky: deploy sick, sleep 2, set y good, set a oom, sleep 35, rekey 13, cut 1 1, rewrite, sleep 13',
+  )
+  expect(trials).toMatch(/ lost$/)
 })
 
 test('a report with a very long name is not invited', () =>
