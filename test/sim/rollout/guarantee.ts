@@ -11,7 +11,7 @@ import {
   seconds,
 } from './ledger.js'
 import { isHealthy } from './progress.js'
-import { behaviourOf, idOf } from './values.js'
+import { behaviourOf, idOf, soloMs } from './values.js'
 
 /** Without a probe, a program counts as ready after this long. */
 const survivalMs = 3000
@@ -132,7 +132,7 @@ function checkProof(ledger: Ledger): void {
     const isJobDone = ledger.runs.some(
       (run) => run.id === stable.id && run.ending === 'finished' && run.endMs <= atMs,
     )
-    if (!isJobDone && behaviourOf(stable.values, 2) === 'solo')
+    if (!isJobDone && behaviourOf(stable.values, 2) === 'solo' && !isLockOutside(ledger, atMs))
       ledger.violate(
         'line 2, a change that crashes each lock holder becomes stable',
         `"${stable.id}" at ${seconds(atMs)}`,
@@ -151,6 +151,16 @@ function checkProof(ledger: Ledger): void {
         `at ${seconds(atMs)}; ${describe(unbaked)}`,
       )
   }
+}
+
+/** Whether the lock's holder had no report during the last bake. Reports define the fleet that a trial covers. */
+function isLockOutside({ runs, setup }: Ledger, stableMs: number): boolean {
+  const fromMs = stableMs - setup.bakeMs
+  const toMs = stableMs - soloMs
+  const [holder] = runs
+    .filter(({ readyMs, endMs }) => readyMs <= fromMs && endMs > toMs)
+    .sort((a, b) => a.readyMs - b.readyMs)
+  return holder?.life.reports.every((each) => each.fromMs > fromMs || each.toMs < toMs) === true
 }
 
 /** 3. At most a quarter of the fleet, or one instance, restarts at once while healthy. Its reports define the fleet. */

@@ -2,7 +2,7 @@ import type { Random } from '../../../src/base/random.js'
 import type { Environment, Program } from '../../../src/settings/run/supervisor.js'
 import type { SimulatedProcess } from '../world/process.js'
 import type { Ledger, Life, Run } from './ledger.js'
-import { behaviourOf, idOf, keys } from './values.js'
+import { behaviourOf, idOf, keys, soloMs } from './values.js'
 
 /** The service, which does what its values say and tells the ledger. */
 export class SimulatedProgram implements Program {
@@ -47,7 +47,7 @@ export class SimulatedProgram implements Program {
         return this.end('starved', setup.failureCode)
       run.readyMs = nowMs()
       this.release = ledger.lock.request(() => {
-        if (behaviour === 'solo') after(4000, () => this.end('exited', setup.failureCode))
+        if (behaviour === 'solo') after(soloMs, () => this.end('exited', setup.failureCode))
       })
     })
     if (behaviour === 'oom') after(setup.strikeMs, killContainer)

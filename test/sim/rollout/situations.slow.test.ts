@@ -211,6 +211,13 @@ test('a change that kills containers gets no further process for each one that i
   expect(trials).toMatch(/ lost$/)
 })
 
+test('a trial does not wait for the holder of a lock whose report has expired', async () => {
+  const { trials } = await outcomeOf(
+    '2 brief: cut oldest 35, sleep 20, set x solo, sleep 13, revert',
+  )
+  expect(trials).toMatch(/^baking/)
+})
+
 test('a report with a very long name is not invited', () =>
   withFleet(1, { size: 1, features: ['ready', 'brief'] }, async (fleet) => {
     const { clock, ledger, server } = fleet

@@ -9,7 +9,7 @@ export const keys = ['a', 'b', 'l', 'n', 'x', 'y']
 /**
  * `soon` exits 2 s after it is ready, and `late` much later. After `--min-ready`, `sick` stops serving but
  * keeps running, and `oom` gets its container killed, `run` included. `invalid` fails the schema.
- * `solo` makes only the holder of the lock exit, after 4 s.
+ * `solo` makes only the holder of the lock exit, after {@link soloMs}.
  */
 export const kinds = [
   'good',
@@ -23,6 +23,8 @@ export const kinds = [
   'solo',
 ] as const
 export type Kind = (typeof kinds)[number]
+
+export const soloMs = 4000
 
 /** Each value is a kind and a serial number, such as `hang-3`. */
 export type Values = Readonly<Record<string, string>>
