@@ -270,7 +270,7 @@ describe('a crash', () => {
       await fleet.clock.advance(ms)
       expect((await service.restart()).config.value.pool).toBe(10)
     }
-    expect((await fleet.wait()).text).toContain('two instances')
+    expect((await fleet.wait()).text).toContain('two processes exited')
     await fleet.clock.advance(60_000)
     expect(fleet.all.flatMap(({ seen }) => seen).filter((pool) => pool === bad)).toHaveLength(2)
     expect(fleet.pools).toEqual(good)
