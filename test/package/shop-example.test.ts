@@ -83,7 +83,7 @@ test('a value that throws in a timer halts its trial', async () => {
   await using instance = await start()
   expect(await instance.get('/quote')).toMatchObject({ cents: 10_000 })
   const wait = await shop.run(`${env}; metastore instances shop/instances/ --wait`)
-  expect(wait).toMatchObject({ code: 1, output: expect.stringContaining('two instances') })
+  expect(wait).toMatchObject({ code: 1, output: expect.stringContaining('two processes') })
 })
 
 // Each step continues from the one before.

@@ -131,7 +131,7 @@ describe.concurrent('a service', () => {
     await using third = await start()
     expect(third.output).toBe('started with 10\n')
     const { code: waited, out } = await wait()
-    expect([waited, out]).toEqual([1, expect.stringContaining('two instances')])
+    expect([waited, out]).toEqual([1, expect.stringContaining('two processes')])
   })
 
   const serve = 'const timer = setInterval(() => {}, 1000)'
