@@ -5,6 +5,7 @@ import { AppendRequest, AuthUserAddRequest, CreateTopicRequest } from '../../../
 import { clusterFlags, type MemberSpec } from '../../support/cluster-processes.js'
 import { startMember } from '../../support/member-process.js'
 import { bytes } from '../../support/requests.js'
+import { runLine } from '../../support/run-command.js'
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import { waitFor } from '../../support/wait-for.js'
 import { currentBuild, MixedCluster, releasedBuild } from './mixed-cluster.js'
@@ -37,6 +38,7 @@ test.each(testedReleases.filter(({ version }) => version === '0.11.0'))(
       await client.call(AuthService.authEnable, {})
     })
     cluster.hasAuthentication = true
+    for (const spec of [a, c]) await manageUsersThrough(spec)
     const outputOfMoved = async ({ entryPoint }, peers: MemberSpec[]) => {
       const [port] = await freePorts(1)
       const moved = { ...b, peerUrl: `http://127.0.0.1:${port}` }
@@ -62,6 +64,26 @@ test.each(testedReleases.filter(({ version }) => version === '0.11.0'))(
     expect(ofCurrent).toContain('if the rejection says to update the member, do only that')
   },
 )
+
+/** Owners need every member upgraded, but root's other user commands do not. */
+async function manageUsersThrough({ endpoint }: MemberSpec): Promise<void> {
+  const run = (line: string) =>
+    runLine(`user ${line} --endpoints ${endpoint} --user root:root`, {}, 'pw')
+  await waitFor('root can log in', async () => (await run('list')).code === 0)
+  expect(await run('add ann --own a/ --password-stdin')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('0.12.0 or later on every member'),
+  })
+  for (const line of [
+    'add bob --read a/ --password-stdin --reuse-name',
+    'passwd bob --password-stdin',
+    'remove bob --read a/',
+    'remove bob',
+  ]) {
+    expect(await run(line), line).toMatchObject({ code: 0 })
+  }
+  expect((await run('list')).out).not.toMatch(/ann|bob/)
+}
 
 /** Each member leads one partition. */
 function createSpreadTopic(cluster: MixedCluster, spec: MemberSpec): Promise<void> {
