@@ -15,6 +15,7 @@ import { responseOf, type StartCall } from './open-call.js'
 import type { PasswordSource } from './password-source.js'
 import type { RpcOptions } from './rpc.js'
 import type { ServerConnection } from './server-connection.js'
+import { explainTokenRejection } from './token-rejection.js'
 
 /** How long a connection attempt runs alone before the next server is tried as well. */
 const dialWait = { minMs: 250, maxMs: 1500 }
@@ -297,7 +298,7 @@ async function logIn(
   } catch (error) {
     // Like etcd's clients, work both before and after authentication is enabled.
     if (hasCode(error, 'auth-not-enabled')) return { connection, metadata: callMetadata }
-    throw error
+    throw explainTokenRejection(error, request.password, Date.now())
   }
 }
 
