@@ -73,7 +73,7 @@ function explainExpanding(error: unknown): never {
 
 function explainDenial(error: unknown): never {
   if (!hasCode(error, 'permission-denied')) throw error
-  const message = `${error.message}; changing a schema or a quota needs the root role`
+  const message = `${error.message}; changing a schema or a quota needs the root role, or owning a wider prefix: an owner of "a/" can change those of "a/b/", but not of "a/" itself`
   throw new MetastoreError(error.code, message, { cause: error })
 }
 

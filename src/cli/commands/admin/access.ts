@@ -47,14 +47,28 @@ export function checkPrefixes(
     if (advice !== undefined) {
       throw configurationError(`user add: the prefix ${quote(prefix)} covers no topic; ${advice}`)
     }
-    throw openPrefixError('user add', prefix)
+    const { message } = openPrefixError('user add', prefix)
+    throw configurationError(`${message} (as an owner, only inside your prefix)`)
   }
+}
+
+/** No owned prefix lacks its slash, so there is nothing to look up. */
+export function checkDisowned(prefixes: readonly string[]): void {
+  const open = prefixes.find((prefix) => prefix !== '' && !prefix.endsWith('/'))
+  if (open === undefined) return
+  throw configurationError(
+    `user remove: an owned prefix ends with "/", and ${quote(open)} does not; use ${quote(withSlash(open))}`,
+  )
+}
+
+function withSlash(prefix: string): string {
+  return prefix.replace(/\/?\**$/, '/')
 }
 
 function ownershipProblem(prefix: string): string | undefined {
   if (prefix === '' || prefix === '/') return 'it can cover every key, so use --admin'
   if (prefix.startsWith('__metastore/')) return 'it is reserved, so use --read or --write'
-  return prefix.endsWith('/') ? undefined : `use ${quote(prefix.replace(/\/?\**$/, '/'))}`
+  return prefix.endsWith('/') ? undefined : `use ${quote(withSlash(prefix))}`
 }
 
 export function hasSameKeys(one: Permission, other: Permission): boolean {

@@ -14,6 +14,7 @@ import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { ClientFlags, withStore } from '../shared/client-flags.js'
 import {
+  checkDisowned,
   checkPrefixes,
   describeAccess,
   hasSameKeys,
@@ -228,6 +229,7 @@ export function removeUser(
       'user remove: --only-leases cannot be combined with --read, --write or --own',
     )
   }
+  checkDisowned(command.flags.own)
   if (name === root && !onlyLeases) {
     throw configurationError('user remove: root cannot be removed or restricted')
   }

@@ -104,7 +104,7 @@ function requireTrust({ ownerPrefix }: User, request: ChangeUserRequest): void {
   // The caller may be another team's owner, who must not learn the prefix.
   throw new Rejection(
     'team-not-trusted',
-    `an owner set the login of ${quote(request.name)}, and would gain this access too: use another user, or add --trust-team`,
+    `an owner may control the login of ${quote(request.name)}, and would gain this access too: use another user, or add --trust-team`,
   )
 }
 
