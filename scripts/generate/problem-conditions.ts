@@ -43,6 +43,8 @@ export const problemConditions: Partial<Record<ProblemId, string>> = {
   'client-certificate-expiring':
     "In the last hour, a client used an expired or expiring certificate. One with a lifetime under 8 days never counts as expiring. With authentication, only that user and those with the `root` role see the user's name.",
   'auth-disabled': 'It is off despite `--initial-auth`, which `init` sets.',
+  'login-issuer-unknown':
+    'Their [token logins](../operations/token-logins.md#issuers) fail on that member. Only those with the `root` role see the names.',
   'login-keys-stale':
     'The last attempt failed. [Token logins](../operations/token-logins.md#keys) work for 24 hours after the last success.',
   'peer-port-exposed':

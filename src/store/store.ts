@@ -148,6 +148,8 @@ export interface Auth {
   ): Promise<ChangeUserResponse>
   /** The users and access that the caller may see. */
   listUsers(options: CallerOptions): Promise<ListUsersResponse>
+  /** The issuers that this member lacks, each with the users that are bound to it. */
+  unknownIssuers(): ReadonlyMap<string, readonly string[]>
   /**
    * Waits until the team of `prefix` may make another change. Root never waits. Authorize first.
    * @throws MetastoreError `too-many-requests`

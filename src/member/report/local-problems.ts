@@ -2,6 +2,7 @@
 
 import { asProgram } from '../../base/caller.js'
 import type { SlowSyncs } from '../../base/disk/slow-syncs.js'
+import { quote } from '../../base/encoding/quoting.js'
 import { formatSeconds } from '../../base/time/durations.js'
 import { namePartitions } from '../../domain/keys/topic-names.js'
 import { namingProblem, type Problem, problem } from '../../domain/problems/kinds.js'
@@ -33,6 +34,7 @@ export function storeProblems(
   return [
     ...waitProblems(name, store.gate),
     ...(initialAuth ? authProblems(store) : []),
+    ...issuerProblems(name, store.auth.unknownIssuers()),
     ...memoryProblems(name, store.status.memory()),
     ...leasedSettingProblems(store.rules.leasedSettings()),
     ...prefixQuotaProblems(store.rules.quotas()),
@@ -44,6 +46,21 @@ export function storeProblems(
 function authProblems({ gate, auth }: ReplicatedStore): Problem[] {
   if (!gate.isOpen || auth.status(asProgram).enabled) return []
   return [problem('auth-disabled', 'every client can read and write every key')]
+}
+
+const maxNamedUsers = 20
+
+function issuerProblems(name: string, unknown: ReadonlyMap<string, readonly string[]>): Problem[] {
+  const users = [...unknown].flatMap(([issuer, names]) => names.map((user) => ({ user, issuer })))
+  const { length } = users
+  if (length === 0) return []
+  const maskedDetail = `member ${name} lacks the issuer of ${length === 1 ? '1 user' : `${length} users`}`
+  const named = users
+    .slice(0, maxNamedUsers)
+    .map(({ user, issuer }) => `${quote(user)} (${quote(issuer)})`)
+  if (length > maxNamedUsers) named.push(`and ${length - maxNamedUsers} more`)
+  const detail = `${maskedDetail}: ${named.join(', ')}`
+  return [namingProblem('login-issuer-unknown', detail, { maskedDetail })]
 }
 
 export function loginKeyProblems(name: string, issuers: readonly LoginIssuer[]): Problem[] {

@@ -50,6 +50,10 @@ export class LoginIssuers {
     this.#warnings = new RateLimitedLogger(parts.logger, parts.clock)
   }
 
+  get names(): string[] {
+    return this.#parts.issuers.map(({ issuer }) => issuer)
+  }
+
   /**
    * Returns the Unix time at which the session must end.
    * @throws MetastoreError `login-failed`, `login-keys-unavailable`, `too-many-requests`

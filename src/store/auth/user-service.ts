@@ -21,11 +21,13 @@ import { refreshed } from '../proposer.js'
 import { WaitingRoom } from '../rules/waiting-room.js'
 import { WriteRates } from '../rules/write-rate.js'
 import type { CallerOptions } from '../store.js'
+import type { LoginIssuers } from './login-issuers.js'
 import type { Passwords } from './passwords.js'
 
 interface UserServiceParts
   extends Pick<StoreContext, 'state' | 'node' | 'headers' | 'clock' | 'versions'> {
   readonly passwords: Pick<Passwords, 'hash'>
+  readonly loginIssuers: Pick<LoginIssuers, 'names'>
   readonly propose: (change: ChangeAuth, options: CallerOptions) => Promise<ChangeAuthResponse>
 }
 
@@ -62,10 +64,11 @@ export class UserService {
     makeRequire(probe, ownersVersion)
     const tooOld = versions.rejectionOf(probe)
     if (tooOld !== undefined) throw tooOld
-    const { dryRun, password } = request
+    const { dryRun, password, binding } = request
+    const loginIssuers = binding === undefined ? [] : this.#parts.loginIssuers.names
     // The plan had the password instead of a salted hash, so it may look unchanged.
     if (dryRun || (user === undefined && role === undefined && password === undefined)) {
-      return ChangeUserResponse.create({ header: headers.now() })
+      return ChangeUserResponse.create({ header: headers.now(), loginIssuers })
     }
     const sizeBytes = ChangeUserRequest.encode(request).length
     for (const team of actor === undefined ? [] : teamsChangedBy(this.#table, request)) {
@@ -74,13 +77,24 @@ export class UserService {
     const hash = password === undefined ? undefined : await passwords.hash(password, options)
     const changeUser = { ...request, password: hash }
     const { header } = await propose(ChangeAuth.create({ changeUser }), options)
-    return ChangeUserResponse.create({ header })
+    return ChangeUserResponse.create({ header, loginIssuers })
   }
 
   async list(options: CallerOptions): Promise<ListUsersResponse> {
     const actor = this.#actorOf(await this.#current(options))
     const users = visibleUsers(this.#table, actor)
     return ListUsersResponse.create({ header: this.#parts.headers.now(), users })
+  }
+
+  /** See `Auth.unknownIssuers`. */
+  unknownIssuers(): Map<string, string[]> {
+    const known = this.#parts.loginIssuers.names
+    const users = new Map<string, string[]>()
+    for (const [name, { binding }] of this.#table.users) {
+      const issuer = binding?.issuer
+      if (issuer !== undefined && !known.includes(issuer)) users.getOrInsert(issuer, []).push(name)
+    }
+    return users
   }
 
   /** See `Auth.paceOwner`. */

@@ -168,12 +168,14 @@ function writeChangeUserRequest(message: ChangeUserRequest, writer: Writer): voi
 
 export interface ChangeUserResponse {
   header: ResponseHeader | undefined
+  loginIssuers: readonly string[]
 }
 
 export const ChangeUserResponse: MessageCodec<ChangeUserResponse> = {
   name: 'metastore.v1.ChangeUserResponse',
   create: (init = {}) => ({
     header: init.header,
+    loginIssuers: init.loginIssuers ?? [],
   }),
   encode: (message) => {
     const writer = messageWriter.begin()
@@ -187,6 +189,7 @@ export const ChangeUserResponse: MessageCodec<ChangeUserResponse> = {
 
 function readChangeUserResponse(reader: Reader): ChangeUserResponse {
   let header: ResponseHeader | undefined
+  const loginIssuers: string[] = []
   while (reader.more()) {
     const tag = reader.tag()
     switch (tag) {
@@ -197,16 +200,23 @@ function readChangeUserResponse(reader: Reader): ChangeUserResponse {
         reader.leave(outer)
         break
       }
+      case 18:
+        loginIssuers.push(reader.string())
+        break
       default:
         reader.skip(tag)
     }
   }
   return {
     header,
+    loginIssuers,
   }
 }
 
 function writeChangeUserResponse(message: ChangeUserResponse, writer: Writer): void {
+  for (let index = message.loginIssuers.length - 1; index >= 0; index--) {
+    writer.string(18, message.loginIssuers[index] as string)
+  }
   if (message.header !== undefined) {
     const mark = writer.mark()
     ResponseHeader.write(message.header, writer)

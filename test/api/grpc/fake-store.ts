@@ -89,6 +89,7 @@ export class FakeStore implements Store {
     require: () => {},
     onDisabled: () => {},
     onLoginChanged: () => {},
+    unknownIssuers: () => new Map(),
     change: (request, options) =>
       this.#answer('auth.change', request, options, ChangeAuthResponse.create({ header })),
     authenticate: (request, options) =>

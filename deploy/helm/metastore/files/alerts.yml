@@ -489,6 +489,15 @@ groups:
         annotations:
           summary: Authentication is disabled
           description: Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.
+      - alert: MetastoreLoginIssuerUnknown
+        expr: max by (job, namespace) (metastore_problem{problem="login-issuer-unknown"} == 1)
+        for: 5m
+        labels:
+          severity: warning
+          problem: login-issuer-unknown
+        annotations:
+          summary: Users are bound to an issuer that a member lacks{{ range $i, $s := printf "metastore_problem{problem='login-issuer-unknown',job=%q,namespace=%q} == 1" $labels.job $labels.namespace | query | sortByLabel "instance" }}{{ if $i }},{{ else }}:{{ end }} {{ $s.Labels.instance }}{{ end }}
+          description: Restart the member with that `--login-issuer`, or correct the user with `metastore user add NAME --issuer URL --claim NAME=VALUE`. The two must match exactly, including a final slash.
       - alert: MetastoreLoginKeysStale
         expr: max by (job, namespace) (metastore_problem{problem="login-keys-stale"} == 1)
         for: 5m

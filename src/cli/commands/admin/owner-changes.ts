@@ -16,7 +16,7 @@ import { keptGrants } from './kept-grants.js'
 import { readNewPassword } from './new-password.js'
 import { checkScope, denial, firstOutside, sendChange, type UserChange } from './owner-scope.js'
 import { rejectRemovedName } from './removed-names.js'
-import { bindingJson, bindingOf, describeBinding } from './token-binding.js'
+import { bindingJson, bindingOf, describeBinding, issuerWarnings } from './token-binding.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
 import { isInside, readDirectory, type UserDirectory } from './user-directory.js'
 
@@ -54,7 +54,10 @@ export async function addAtomically(
         ? { noPassword: true }
         : { password: await readNewPassword(name, command, process) }
     await sendChange(store, directory, { ...change, ...login })
-  } else await sendChange(store, directory, change)
+  } else {
+    const { loginIssuers } = await sendChange(store, directory, change)
+    if (binding !== undefined) notes.push(...issuerWarnings(binding, loginIssuers))
+  }
   if (!created && (flags['password-stdin'] || flags['cert-only'])) {
     notes.push(`${quote(name)} already exists; how it logs in is unchanged`)
   }

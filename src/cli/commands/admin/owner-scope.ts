@@ -4,7 +4,7 @@ import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { UsersService } from '../../../wire/generated/services.js'
-import type { ChangeUserRequest, Permission } from '../../../wire/index.js'
+import type { ChangeUserRequest, ChangeUserResponse, Permission } from '../../../wire/index.js'
 import { describePermission } from './access.js'
 import { isInside, type UserDirectory } from './user-directory.js'
 
@@ -40,6 +40,8 @@ export function checkScope({ caller, isAdmin, owned }: UserDirectory, change: Us
   const yours = `you own only ${owned.map((each) => quote(each)).join(', ')}`
   const outside = firstOutside([...(change.grant ?? []), ...(change.revoke ?? [])], owned)
   if (outside !== undefined) {
+    const closed = `${outside.key}/`
+    if (owned.includes(closed)) throw denial(`${yours}; add the final slash: ${quote(closed)}`)
     throw denial(`${yours}; for ${describePermission(outside)}, ask its owner or an administrator`)
   }
   const whole = [...(change.own ?? []), ...(change.disown ?? [])].find(
@@ -63,9 +65,9 @@ export async function sendChange(
   store: RemoteStore,
   directory: UserDirectory,
   change: UserChange,
-): Promise<void> {
+): Promise<ChangeUserResponse> {
   try {
-    await store.call(UsersService.change, change)
+    return await store.call(UsersService.change, change)
   } catch (cause) {
     throw explained(cause, directory, change)
   }

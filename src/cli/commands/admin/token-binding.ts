@@ -43,6 +43,18 @@ export function describeBinding({ issuer, claims }: TokenBinding): string {
   return `tokens from ${quote(issuer)} with ${conditions.join(' and ')}`
 }
 
+/** Only a warning, because the members may get the issuer later. */
+export function issuerWarnings({ issuer }: TokenBinding, known: readonly string[]): string[] {
+  if (known.includes(issuer)) return []
+  const remedy =
+    known.length > 0
+      ? `use ${known.map((each) => quote(each)).join(' or ')}, or have it added to every member`
+      : 'have it added to every member'
+  return [
+    `warning: logins will fail, because this member has no --login-issuer ${quote(issuer)}; ${remedy}`,
+  ]
+}
+
 export function bindingJson(binding: TokenBinding | undefined): object {
   if (binding === undefined) return {}
   const claims = Object.fromEntries(binding.claims.map(({ name, value }) => [name, value]))

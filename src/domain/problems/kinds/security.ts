@@ -71,6 +71,14 @@ export const securityKinds = {
     remedy:
       'Run `metastore auth enable`. If it is meant to be off, restart the members without `--initial-auth`.',
   },
+  'login-issuer-unknown': {
+    severity: 'warning',
+    scope: 'member',
+    names: 'users',
+    title: 'Users are bound to an issuer that a member lacks',
+    remedy:
+      'Restart the member with that `--login-issuer`, or correct the user with `metastore user add NAME --issuer URL --claim NAME=VALUE`. The two must match exactly, including a final slash.',
+  },
   'login-keys-stale': {
     severity: 'warning',
     scope: 'member',

@@ -56,6 +56,7 @@ test('an owner who oversteps is told what to do, also in a dry run', async () =>
   for (const [user, line, text] of [
     ['ann', 'add bob --read b/x/', 'you own only "a/"; for read "b/x/", ask its owner'],
     ['ann', 'remove bob --read b/', 'you own only "a/"'],
+    ['ann', 'add a/ci --read a --force', 'add the final slash: "a/"'],
     ['ann', 'add bob --own a/', 'such as "a/staging/"'],
     ['ann', 'add a/x --admin --password-stdin', 'only an administrator'],
     ['ann', 'add eve --read a/ --password-stdin', 'such as "a/eve"'],
@@ -154,7 +155,9 @@ test('claims replace a password or other claims, and a password replaces them', 
   const first = await must('ann', `user add a/ci ${tokens} ref=a=b --claim id=1`)
   expect(first.err).toContain('replaces any password')
   expect((await run('a/ci', 'user list')).code).toBe(1)
-  expect((await must('ann', `user add a/ci ${tokens} id=1 --claim ref=a=b`)).err).toBe('')
+  expect((await must('ann', `user add a/ci ${tokens} id=1 --claim ref=a=b`)).err).not.toContain(
+    'replaces',
+  )
   expect((await must('ann', `user add a/ci ${tokens} id=2`)).err).toContain('"id=1" and "ref=a=b"')
   expect((await users())[0].claims).toEqual({ id: '2' })
   expect((await run('root', 'user add a/ci --admin --trust-team')).err).toContain('user passwd')
@@ -186,3 +189,33 @@ test.each([' --own a/', ' --write a/', ''])(
     expect((await run('ann', 'user add bob --read a/')).code).toBe(1)
   },
 )
+
+test('a missing slash is named', async () => {
+  const { run } = await start()
+  expect(await run('root', 'user remove ann --own a')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('"a" does not; use "a/"'),
+  })
+  expect((await run('ann', 'user add a/ci --read a')).err).toContain(
+    'use "a/", or add --force (as an owner, only inside your prefix)',
+  )
+})
+
+test('an owner is told which rules she may change', async () => {
+  const { run, must } = await start()
+  for (const prefix of ['a/', 'b/']) {
+    const { err } = await run('ann', `quota set ${prefix} --bytes 1MB`)
+    expect(err).toContain('an owner of "a/" can change those of "a/b/", but not of "a/" itself')
+  }
+  await must('ann', 'quota set a/b/ --bytes 1MB')
+})
+
+test('an owner may still control a login that root has replaced', async () => {
+  const { run, must } = await start()
+  await must('root', 'user remove ann --own a/')
+  await must('root', 'user passwd a/ci --password-stdin')
+  for (const flags of ['--read b/', '--admin']) {
+    const { err } = await run('root', `user add a/ci ${flags}`)
+    expect(err).toContain('may control the login of "a/ci"')
+  }
+})
