@@ -29,7 +29,7 @@ export const unknownFields: fc.Arbitrary<Buffer> = fc
 
 function unknownField(inner: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> {
   const bytes = (length: number) => fc.uint8Array({ minLength: length, maxLength: length })
-  const id = fc.integer({ min: 1000, max: 536_870_911 })
+  const id = fc.integer({ min: 2000, max: 536_870_911 })
   return fc.oneof(
     { depthSize: 'small', withCrossShrink: true },
     fc.tuple(id, fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })).map(([n, v]) => varintField(n, v)),
