@@ -2,6 +2,7 @@
 
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { spellingAt } from '../../src/base/encoding/exact-json.js'
 import { buildEnvironment, layersOf } from '../../src/cli/commands/run/environment.js'
 import { schemaProblems } from '../../src/schema/schema-check.js'
 import { mergeSettings, settingsOf } from '../../src/settings/config/config-tree.js'
@@ -49,6 +50,18 @@ function parsedOf(json: string): unknown {
   )
 }
 
+/** A schema validates a large integer by its digits, which the program gets as a string. */
+function withDigits(parent) {
+  const read = ([name, value]) => {
+    if (typeof value === 'object' && value !== null) return [name, withDigits(value)]
+    const spelling = typeof value === 'number' && spellingAt(parent, name)
+    const isInexact = /^-?\d+$/.test(spelling) && !Number.isSafeInteger(value)
+    return [name, spelling && (isInexact || !Number.isFinite(+spelling)) ? spelling : value]
+  }
+  const entries = Object.entries(parent).map(read)
+  return Array.isArray(parent) ? entries.map(([, value]) => value) : Object.fromEntries(entries)
+}
+
 /** Imports a file of the pairs, and gives the result to each reader. */
 async function imported(format: ConfigFormat, pairs: string[][], written?: string) {
   const bytes = Buffer.from(written ?? (await exported(format, pairs, true)).text)
@@ -62,7 +75,7 @@ async function imported(format: ConfigFormat, pairs: string[][], written?: strin
   }))
   const snapshot = { layers: [layer] }
   let validated: unknown
-  schemaProblems((value) => (validated = value), 'p/', entries)
+  schemaProblems((value) => (validated = withDigits(value)), 'p/', entries)
   const options = { inherited: {}, allowed: [], isTyped: true }
   return {
     variables: Object.fromEntries(buildEnvironment(layersOf(snapshot, ['p/']), options)),

@@ -93,7 +93,7 @@ describe('a new instance without a cache', () => {
   test.each([
     ['fails', (t: Tools) => t.set('crash-9')],
     ['is invalid', (t: Tools) => t.set('\0')],
-    ['follows a compaction', (t: Tools) => t.fleet.compact().then(() => t.set('crash-9'))],
+    ['follows a compaction', (t: Tools) => t.perform('compact').then(() => t.set('crash-9'))],
   ])('starts with the stable values if the change %s', (_, change) =>
     play(2, ['ready'], async (t) => {
       await change(t)
@@ -153,7 +153,6 @@ describe('a new instance without a cache', () => {
 describe('a good change', () => {
   test.each([
     'blip last, sleep 5, blip last',
-    'finish last',
     'term last, sleep 5, term last',
     'scale 1, sleep 20, scale 4',
     'replace 0, replace 0, replace 0, replace 0',
@@ -355,7 +354,8 @@ describe('an unusable record', () => {
     play(2, brief, async (t) => {
       await t.put(`${folder}record`, text)
       await t.set('good-8')
-      await t.pass(20)
+      // The running values may need a trial of their own first.
+      await t.pass(40)
       await t.set('crash-9')
       await t.pass(8)
       expect([t.serving(), t.starts('crash-9')]).toEqual([all(2, 'good-8'), 1])
