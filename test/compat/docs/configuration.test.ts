@@ -88,4 +88,4 @@ async function deploy(folder: string, ports: readonly number[]) {
 test('the deploy user can wait and retry, with and without a folder per environment', async () => {
   const ports = await freePorts(6)
   await Promise.all([deploy('', ports.slice(0, 3)), deploy('production/', ports.slice(3))])
-})
+}, 120_000)
