@@ -1,5 +1,7 @@
 // Follows the references of a JSON Schema without compiling it. No verdict depends on this.
 
+import { parseUrl } from '../../base/network/url.js'
+
 export type SchemaObject = Readonly<Record<string, unknown>>
 
 export interface SchemaDocument {
@@ -103,11 +105,7 @@ export function namesOf(pointer: string): string[] {
 }
 
 function absolute(reference: string, base: string): string {
-  try {
-    return new URL(reference, base).href
-  } catch {
-    return reference
-  }
+  return parseUrl(reference, base)?.href ?? reference
 }
 
 function follow(document: unknown, fragment: string): unknown {

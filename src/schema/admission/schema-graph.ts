@@ -1,5 +1,7 @@
 // Finds every subschema, including those that Ajv never compiles, and where each is written.
 
+import { parseUrl } from '../../base/network/url.js'
+
 export type SchemaObject = Readonly<Record<string, unknown>>
 
 export interface CompiledFile {
@@ -130,11 +132,7 @@ export class SchemaGraph {
 }
 
 function absolute(reference: string, base: string): string | undefined {
-  try {
-    return new URL(reference, base).href
-  } catch {
-    return undefined
-  }
+  return parseUrl(reference, base)?.href
 }
 
 export function isObject(value: unknown): value is SchemaObject {
