@@ -26,7 +26,7 @@ export interface ClientCheck extends CertificateCheck {
   /** Whether clients must present a certificate signed by a trusted CA. */
   readonly isRequired: boolean
   /**
-   * How many connections without a certificate to accept despite `isRequired`. Whoever serves them
+   * How many connections without a certificate to accept despite `isRequired`. Their handler
    * must check `lacksCertificate`. Further ones are closed without an alert, so that their
    * clients try again.
    */

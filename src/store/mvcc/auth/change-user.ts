@@ -92,7 +92,7 @@ function requireAuthority(
   // Revoking an ownership's permission would end that ownership.
   if (foreign.some((prefix) => isRevoked(prefix, request))) throw denied()
   if (!changesAccount(request)) return
-  // Whoever sets a login gains all of that user's access.
+  // Setting a login gives the caller all of that user's access.
   if (foreign.length > 0 || user.roles.includes(root)) throw denied()
   if (!permissionsOfUser(table, user).every((each) => isRangeInside(each, owned))) throw denied()
 }

@@ -24,7 +24,7 @@ import { ownerRoomProblem, roomProblem } from './rule-room.js'
 import { savedRule } from './rule-rows.js'
 import { digestOfSettings, readSettings } from './settings.js'
 
-/** The rules of an owned prefix itself stay with whoever gave it away, so that they bind its owners. */
+/** Only root or an outer owner can change the rules of an owned prefix, so they bind its owners. */
 export function permissionForRule(request: ChangeRuleRequest | undefined): RequiredPermission {
   return { ownerOf: request === undefined ? '' : toByteString(request.prefix), strictly: true }
 }
