@@ -48,7 +48,7 @@ export interface MemberEnvironment {
   readonly tuning?: MemberTuning | undefined
   /** @throws MetastoreError `configuration-invalid` for a file that cannot be written */
   readonly openAuditOutput?: ((options: AuditOutputOptions) => Promise<AuditOutput>) | undefined
-  /** Returns the text of a `--login-issuer`'s key set. Unset in a simulation. */
+  /** Returns the text of a `--login-issuer`'s key set. */
   readonly readKeySet?:
     | ((source: KeySetSource, signal: CancelSignal) => Promise<string>)
     | undefined

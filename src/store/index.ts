@@ -1,4 +1,5 @@
 export { enableAuth, type SetupStore } from './auth/enable-auth.js'
+export { IssuerKeys } from './auth/issuer-keys.js'
 export type { LoginIssuer } from './auth/login-issuers.js'
 export { BcryptPasswords } from './auth/passwords.js'
 export { maxTxnElements } from './kv/request-checks.js'

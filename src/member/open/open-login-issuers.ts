@@ -1,5 +1,5 @@
 import { configurationError } from '../../base/errors/errors.js'
-import type { LoginIssuer } from '../../store/index.js'
+import { IssuerKeys, type LoginIssuer } from '../../store/index.js'
 import { loginKeyProblems } from '../report/local-problems.js'
 import type { IdentifiedStartup } from '../startup.js'
 
@@ -14,8 +14,7 @@ export async function openLoginIssuers({
   problems,
   environment: { clock, logger, readKeySet },
 }: IdentifiedStartup): Promise<LoginIssuer[]> {
-  if (configuration.loginIssuers.length === 0 || readKeySet === undefined) return []
-  const { IssuerKeys } = await import('../../store/auth/issuer-keys.js')
+  if (readKeySet === undefined) return []
   const issuers: LoginIssuer[] = []
   for (const { issuer, audience, source } of configuration.loginIssuers) {
     const isFile = 'path' in source

@@ -7,7 +7,7 @@ import type { RecoveryRequest } from '../../../src/extras/recovery/recover/recov
 import { BcryptPasswords } from '../../../src/store/auth/passwords.js'
 import { UserAddOptions } from '../../../src/wire/index.js'
 import type { DiskRecord, Group, Ledger } from './ledger.js'
-import type { CommandResult, Site } from './site.js'
+import { type CommandResult, jobIssuer, type Site } from './site.js'
 
 interface Evidence {
   readonly site: Site
@@ -41,7 +41,7 @@ const job = 'a/job'
 const prefixes = ['a/', 'b/', 'c/', 'd/']
 const asOwner = { caller: { user: owner } }
 const bindingAt = (timeMs: number) => ({
-  issuer: 'https://ci.example',
+  issuer: jobIssuer,
   claims: [{ name: 'set-at', value: `${Math.floor(timeMs)}` }],
 })
 /** The access at the time of each acknowledged write. */

@@ -32,6 +32,9 @@ export const features = [
 ] as const
 export type Feature = (typeof features)[number]
 
+/** Signs the tokens of the owner's job. */
+export const jobIssuer = 'https://ci.example'
+
 export interface Setup {
   readonly size: number
   readonly features: readonly Feature[]
@@ -125,7 +128,9 @@ export class Site {
   /** The flags that name neither addresses nor a backup. */
   get commonFlags(): string[] {
     const wal = this.has('wal') ? ['--wal-dir=/wal/member'] : []
-    return ['--heartbeat-interval=250', '--election-timeout=1250', ...wal]
+    const issuer = `--login-issuer=issuer=${jobIssuer},audience=site,jwks-file=/keys.json`
+    const logins = this.has('owners') ? [issuer] : []
+    return ['--heartbeat-interval=250', '--election-timeout=1250', ...wal, ...logins]
   }
 
   flagsOf(name: string): string[] {

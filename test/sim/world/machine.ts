@@ -226,7 +226,9 @@ export class SimulatedMachine {
       write: (line: string) => void this.auditLines.push(JSON.parse(line)),
       close: async () => {},
     })
-    const whole = { ...environment, tuning, signal, onFatal, openAuditOutput, openSchemaChecker }
+    const readKeySet = async () => '{"keys":[]}'
+    const services = { openAuditOutput, openSchemaChecker, readKeySet }
+    const whole = { ...environment, ...services, tuning, signal, onFatal }
     await Member.run(configuration, whole, serve).catch((error) =>
       error === failure ? undefined : Promise.reject(error),
     )
