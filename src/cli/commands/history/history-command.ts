@@ -17,12 +17,13 @@ import { describeKey, describeValue } from '../../output/diff-printing.js'
 import { jsonOf, KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import { countOf, pointOf, selectionOf } from '../../parsing/request-flags.js'
+import { countOf, pointOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
 import { changeOf } from './diff-command.js'
 import { findGaps } from './history-gaps.js'
+import { findRange, possibleRanges } from './history-scope.js'
 
 const pageSize = 1000
 
@@ -37,12 +38,14 @@ const kindNames: Readonly<Record<number, string>> = {
 
 /** Runs `metastore history`. */
 export function runHistory(command: Subcommand<'history'>, process: CommandProcess): Promise<void> {
-  const request = requestOf(command)
+  const ranges = possibleRanges(command)
+  const filter = filterOf(command)
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
   const secrets = new SecretScreen(command.flags, process)
   return withStore(command, process, async (store) => {
+    const request = ListHistoryRequest.create({ ...filter, ...(await findRange(store, ranges)) })
     let printed = 0
     let lastRevision = 0
     let currentRevision = 0
@@ -72,6 +75,7 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
     secrets.printHint()
     const gaps = await findGaps(store, request, {
       revision: currentRevision,
+      passedOverKey: request.rangeEnd.length > 0 ? ranges[1]?.key : undefined,
       isEmpty: printed === 0,
       stoppedAt: printed >= limit ? lastRevision : undefined,
     })
@@ -79,11 +83,11 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
   })
 }
 
-function requestOf(command: Subcommand<'history'>): ListHistoryRequest {
+function filterOf(command: Subcommand<'history'>): ListHistoryRequest {
   const author = command.flags.author
   // To the server, an empty author means all of them.
   if (author === '') throw configurationError('--author: must not be empty')
-  const request = ListHistoryRequest.create({ ...selectionOf(command), author: author ?? '' })
+  const request = ListHistoryRequest.create({ author: author ?? '' })
   if (command.flags['skip-leased']) request.skipLeased = true
   for (const bound of ['since', 'until'] as const) {
     const point = pointOf(command, bound)

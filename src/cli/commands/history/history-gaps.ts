@@ -1,16 +1,21 @@
 // Explains why the result of `metastore history` may lack what the user asked for.
 
 import { keyAfter, rangeOf } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { findSkipped } from '../../../client/find-skipped.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
 import { prefixAdvice } from '../../parsing/request-flags.js'
+import type { Scope } from './diff-scope.js'
+import { hasLiveKeys } from './history-scope.js'
 
 export interface Listing {
   /** The store's revision when the listing started. */
   readonly revision: number
+  /** The operand, if it could have meant a key and was read as a folder. */
+  readonly passedOverKey: Buffer | undefined
   readonly isEmpty: boolean
   /** The oldest printed revision, if `--limit` ended the listing. */
   readonly stoppedAt: number | undefined
@@ -32,6 +37,7 @@ export async function findGaps(
     reversedBounds(request),
     unknownPeriod(store, request, listing).catch(describe),
     listing.isEmpty ? missingPrefixFlag(store, request).catch(describe) : undefined,
+    listing.passedOverKey && missingExactFlag(store, listing.passedOverKey).catch(describe),
   ])
   return gaps.filter((gap) => gap !== undefined)
 }
@@ -82,15 +88,20 @@ async function missingPrefixFlag(
 ): Promise<string | undefined> {
   if (rangeEnd.length > 0) return undefined
   const name = key.toString()
-  const advice = prefixAdvice(name)
-  if (name.endsWith('/')) return advice
-  const longer = { ...rangeOf(name), key: keyAfter(key), limit: 1, keysOnly: true }
+  const longer = { ...rangeOf(name), key: keyAfter(key) }
+  return (await hasReadableKeys(store, longer)) ? prefixAdvice(name) : undefined
+}
+
+async function missingExactFlag(store: RemoteStore, key: Buffer): Promise<string | undefined> {
+  if (!(await hasReadableKeys(store, { key }))) return undefined
+  return `${quote(key.toString())} was read as a folder; add --exact for the key of that name`
+}
+
+async function hasReadableKeys(store: RemoteStore, range: Scope['range']): Promise<boolean> {
   try {
-    if ((await store.range(longer)).kvs.length > 0) return advice
-    const { events } = await callHistory({ rpc: store }, HistoryService.list, longer, {})
-    return events.length > 0 ? advice : undefined
+    return (await hasLiveKeys(store, range, 'now')) || (await hasLiveKeys(store, range, 'ever'))
   } catch (error) {
-    if (hasCode(error, 'permission-denied')) return undefined
+    if (hasCode(error, 'permission-denied')) return false
     throw error
   }
 }

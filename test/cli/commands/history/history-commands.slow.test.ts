@@ -145,6 +145,25 @@ test('a name without its slash selects the folder, or else the key', async () =>
   expect((await run('ls')).out).toBe('a/old\na/port\n')
 })
 
+test('history takes a folder, or else a key, even after its deletion', async () => {
+  const { run, json } = await start()
+  const keysOf = async (words: string) => [
+    ...new Set((await json(`history ${words}`)).map(({ key }) => key)),
+  ]
+  for (const key of ['ab', 'gone/x', 'gone-too', 'c/', 'c/d']) await run(`put ${key} 9`)
+  await run('del gone --prefix')
+  for (const name of ['a/', 'a']) expect(await keysOf(name)).toEqual(['a/new', 'a/old', 'a/port'])
+  expect(await keysOf('a/old')).toEqual(['a/old'])
+  expect(await keysOf('gone')).toEqual(['gone/x'])
+  expect(await keysOf('gone --prefix')).toEqual(['gone-too', 'gone/x'])
+  expect(await keysOf('c/ --exact')).toEqual(['c/'])
+  expect((await run('history a')).err).toBe('')
+  await run('put a 9')
+  expect((await run('history a')).err).toContain('add --exact')
+  expect(await keysOf('a --exact')).toEqual(['a'])
+  expect((await run('history a --exact --prefix')).code).toBe(2)
+})
+
 test('--exact selects one key', async () => {
   const key = 'a/port --exact'
   const { run, json, values, endpoints } = await start()
@@ -211,7 +230,7 @@ test('history says when it cannot answer', async () => {
   expect(await warnings('a/port --until 7')).toContain('future revision')
   expect(await warnings('a/port --since 2021-01-01')).toContain('in the future')
   expect(await warnings('a/port --since 5 --until 3')).toContain('--until is before --since')
-  for (const folder of ['a/', 'a', 'a/ol']) expect(await warnings(folder)).toContain('--prefix')
+  expect(await warnings('a/ol')).toContain('--prefix')
   await run('put a/port 82')
   await server.store.compact({ revision: 6 })
   for (const words of [

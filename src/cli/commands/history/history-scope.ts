@@ -1,0 +1,79 @@
+// Selects the keys of `history`: a folder or one key, by the rule of `diff` and `rollback`.
+
+import { fromByteString, prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
+import { configurationError, hasCode } from '../../../base/errors/errors.js'
+import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { folderOf, namesOneKey } from '../../../transfer/keys/prefix-rule.js'
+import { HistoryService } from '../../../wire/generated/services.js'
+import { selectionOf } from '../../parsing/request-flags.js'
+import type { Subcommand } from '../../parsing/subcommands.js'
+import type { Scope } from './diff-scope.js'
+
+type Range = Scope['range']
+
+/** Whether a range has keys now, or has changes in the history. */
+export type HasKeys = (range: Range, when: 'now' | 'ever') => Promise<boolean>
+
+/**
+ * Returns the ranges that the operand can mean: one, or a folder and then a key.
+ * @throws MetastoreError `configuration-invalid`
+ */
+export function possibleRanges(command: Subcommand<'history'>): Range[] {
+  const { exact, prefix } = command.flags
+  if (exact && prefix) throw configurationError('history: --exact cannot be combined with --prefix')
+  const given = selectionOf(command)
+  if (exact || prefix) return [given]
+  const [name = ''] = command.operands
+  const folder = rangeOf(folderOf(name))
+  return folderOf(name) === name ? [folder] : [folder, given]
+}
+
+/** Returns undefined if the operand can mean a folder or a key, and neither is known. */
+export async function chooseRange(
+  ranges: readonly Range[],
+  hasKeys: HasKeys,
+): Promise<Range | undefined> {
+  const [folder, key] = ranges
+  if (key === undefined) return folder
+  let isKnown = false
+  const isKey = await namesOneKey(
+    toByteString(key.key),
+    ['now', 'ever'] as const,
+    async ({ name, isKey }, when) => {
+      isKnown = await hasKeys(isKey ? { key: fromByteString(name) } : prefixRange(name), when)
+      return isKnown
+    },
+  )
+  if (!isKnown) return undefined
+  return isKey ? key : folder
+}
+
+/** An unknown name is a key, unless the user may read only the folder. */
+export async function findRange(store: RemoteStore, ranges: readonly Range[]): Promise<Range> {
+  let isKeyDenied = false
+  const chosen = await chooseRange(ranges, (range, when) =>
+    hasLiveKeys(store, range, when).catch((error: unknown) => {
+      if (!hasCode(error, 'permission-denied')) throw error
+      isKeyDenied ||= range.rangeEnd === undefined
+      return false
+    }),
+  )
+  return chosen ?? (ranges.at(isKeyDenied ? 0 : -1) as Range)
+}
+
+export async function hasLiveKeys(
+  store: RemoteStore,
+  range: Range,
+  when: 'now' | 'ever',
+): Promise<boolean> {
+  const request = { ...range, limit: 1, keysOnly: true }
+  if (when === 'now') return (await store.range(request)).kvs.length > 0
+  let cursor = { before: 0, resumeAt: 0 }
+  do {
+    const next = { ...request, ...cursor }
+    const page = await callHistory({ rpc: store }, HistoryService.list, next, {})
+    if (page.events.length > 0) return true
+    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
+  } while (cursor.before > 0)
+  return false
+}
