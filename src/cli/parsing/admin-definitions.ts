@@ -1,4 +1,5 @@
 import {
+  auditReasonFlag,
   type CommandDefinition,
   clientFlags,
   dryRunFlag,
@@ -7,7 +8,7 @@ import {
 import { flag, repeatable } from './flag.js'
 
 const listFlags = [resultJsonFlag, ...clientFlags]
-const changeFlags = [dryRunFlag, ...listFlags]
+const changeFlags = [auditReasonFlag, dryRunFlag, ...listFlags]
 
 const existingMember = ['<member>', 'Member name, ID or peer URL', 'not-empty'] as const
 

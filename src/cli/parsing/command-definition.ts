@@ -77,6 +77,10 @@ export const showSecretsFlag = flag(
   '--show-secrets',
   'Do not mask passwords, tokens and private keys',
 )
+export const auditReasonFlag = flag(
+  '--reason <text>',
+  'Reason to record in the audit log; at most 1 KiB',
+)
 export const reasonFlag = flag('--reason <text>', 'Reason to record in the history; at most 1 KiB')
 export const atFlag = flag(
   '--at <time>',

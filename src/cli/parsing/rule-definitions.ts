@@ -1,4 +1,5 @@
 import {
+  auditReasonFlag,
   type CommandDefinition,
   clientFlags,
   dryRunFlag,
@@ -7,11 +8,7 @@ import {
 import { flag } from './flag.js'
 
 const listFlags = [resultJsonFlag, ...clientFlags]
-const changeFlags = [
-  flag('--reason <text>', 'Reason to record in the audit log; at most 1 KiB'),
-  dryRunFlag,
-  ...listFlags,
-]
+const changeFlags = [auditReasonFlag, dryRunFlag, ...listFlags]
 
 const allFlag = flag('--all', 'Allow the prefix "/", or one with an empty level such as shop//')
 const prefix = ['<prefix>', 'Key prefix, such as shop/settings/', 'not-empty'] as const

@@ -75,6 +75,8 @@ interface Attempt {
  */
 export class RemoteStore implements StoreCalls, Rpc {
   readonly endpoints: readonly string[]
+  /** Sent with each request that has no reason of its own. */
+  defaultReason: string | undefined
   readonly #optionsFor: RemoteStoreOptions['optionsFor']
   readonly #clock: Clock
   readonly #timeoutMs: number
@@ -262,7 +264,8 @@ export class RemoteStore implements StoreCalls, Rpc {
       startOn: (link) => {
         this.#keepAlives.follow(link)
         beforeSend?.(link)
-        return callOn(withReason(link, options.reason), method.path, request, options)
+        const reason = options.reason ?? this.defaultReason
+        return callOn(withReason(link, reason), method.path, request, options)
       },
     }
     return method.response.decode(await this.#send(attempt, init, options, errorOfAbort))

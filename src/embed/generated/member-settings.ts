@@ -100,6 +100,7 @@ export interface MemberSettings {
   readonly 'warning-unary-request-duration'?: string | undefined
   readonly 'warning-apply-duration'?: string | undefined
   readonly 'audit-log'?: string | undefined
+  readonly 'audit-log-scope'?: 'all' | 'admin' | undefined
   readonly 'enable-log-rotation'?: boolean | undefined
   readonly 'log-rotation-config-json'?: string | undefined
 }

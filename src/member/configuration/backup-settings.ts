@@ -4,12 +4,7 @@ import { messageOf } from '../../base/errors/errors.js'
 import { noBackupKey } from './backup-key.js'
 import type { Checks } from './checks.js'
 import { startsAtHome } from './file-paths.js'
-import {
-  differsFromDefault,
-  type RawValues,
-  type SettingName,
-  type SettingValues,
-} from './settings/settings.js'
+import type { RawValues, SettingName, SettingValues } from './settings/settings.js'
 
 export interface BackupConfiguration {
   /** An absolute path, or `s3://bucket/prefix`. */
@@ -33,12 +28,12 @@ export interface ContinuousBackupConfiguration {
 export function backupConfiguration(values: SettingValues): BackupConfiguration | undefined {
   const directory = values['backup-directory']
   if (directory === undefined) return undefined
-  const { 'backup-every': everyMs, 'backup-keep': keep, 'backup-key-file': keyFile } = values
+  const { 'backup-every': everyMs, 'backup-key-file': keyFile } = values
   return {
     directory: isS3Url(directory) ? directory : resolve(directory),
     ...(keyFile !== undefined && keyFile !== noBackupKey && { keyFile: resolve(keyFile) }),
     everyMs,
-    keep,
+    keep: keepOf(values),
     includesRecords: values['backup-include-records'],
     ...(values['backup-continuous'] && {
       continuous: {
@@ -50,6 +45,15 @@ export function backupConfiguration(values: SettingValues): BackupConfiguration 
 }
 
 const weekMs = 7 * 24 * 3_600_000
+const defaultKeep = 7
+
+/** The newest snapshot may have just been taken, so it covers none of the retention. */
+function keepOf(values: SettingValues): number {
+  const { 'backup-keep': keep, 'backup-retention': retentionMs } = values
+  if (keep !== undefined) return keep
+  if (retentionMs === undefined || values['backup-continuous']) return defaultKeep
+  return Math.ceil(retentionMs / values['backup-every']) + 1
+}
 
 /** The default deletes nothing that scheduled snapshots with the same settings would keep. */
 function retentionOf(values: SettingValues): number {
@@ -57,7 +61,7 @@ function retentionOf(values: SettingValues): number {
 }
 
 function scheduledSpanMs(values: SettingValues): number {
-  return values['backup-keep'] * values['backup-every']
+  return keepOf(values) * values['backup-every']
 }
 
 const continuousSettings: readonly SettingName[] = ['backup-segment-interval', 'backup-retention']
@@ -79,11 +83,6 @@ export function checkBackups(raw: RawValues, checks: Checks, dataDirectory: stri
     checks.compare('backup-directory', ['data-dir'], () =>
       locationProblem(directory, dataDirectory),
     )
-    checks.compare('backup-retention', [], () =>
-      isTurnedOff && values['backup-retention'] !== undefined
-        ? 'has no effect with --backup-continuous=false; use --backup-keep'
-        : undefined,
-    )
     return
   }
   // Turning the backup off leaves the settings of the continuous one unused on purpose.
@@ -99,12 +98,17 @@ function isOn(raw: RawValues, values: SettingValues, name: SettingName): boolean
 
 /** Warns of each setting that will not do what it appears to do. */
 export function backupWarnings(raw: RawValues, values: SettingValues): string[] {
-  if (values['backup-directory'] === undefined || !values['backup-continuous']) return []
+  if (values['backup-directory'] === undefined) return []
   const warnings: string[] = []
   const warn = (name: SettingName, text: string) =>
     warnings.push(`${raw.get(name)?.origin}: ${text}`)
+  if (!values['backup-continuous']) {
+    if (values['backup-keep'] !== undefined && values['backup-retention'] !== undefined)
+      warn('backup-retention', 'has no effect with --backup-continuous=false and --backup-keep')
+    return warnings
+  }
   const retentionMs = retentionOf(values)
-  if (differsFromDefault(raw, 'backup-keep') && retentionMs !== scheduledSpanMs(values))
+  if (keepOf(values) !== defaultKeep && retentionMs !== scheduledSpanMs(values))
     warn(
       'backup-keep',
       'does not limit the snapshots of --backup-continuous; use --backup-retention',

@@ -82,6 +82,8 @@ export interface CorruptionCheckConfiguration {
 export interface AuditLogConfiguration {
   /** Absolute path. */
   readonly path: string
+  /** Whether to log only administrative changes. */
+  readonly onlyAdmin: boolean
   readonly rotation: LogRotation | undefined
 }
 

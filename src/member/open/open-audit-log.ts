@@ -19,7 +19,12 @@ export async function withAuditLog<Data>(
   let output: AuditOutput | undefined
   const earlyLines: string[] = []
   const write = (line: string) => (output ? output.write(line) : void earlyLines.push(line))
-  const audit = new AuditLog({ memberName, dateMs: clock.dateMs, write })
+  const audit = new AuditLog({
+    memberName,
+    onlyAdmin: auditLog.onlyAdmin,
+    dateMs: clock.dateMs,
+    write,
+  })
   const open = () =>
     openAuditOutput({
       ...auditLog,

@@ -12,7 +12,6 @@ test.each([
   ['--backup-key-file=key', '--backup-key-file: requires --backup-directory'],
   ['--backup-directory= --backup-retention=1h', '--backup-retention: requires --backup-directory'],
   ['--restore-if-empty', '--restore-if-empty: requires --backup-directory'],
-  [`${continuous}=false --backup-retention=720h`, '--backup-retention: has no effect with'],
   ['--backup-directory=gs://user:secret@bucket', 'unsupported URL'],
   ['--backup-directory=s3:/bucket', 'unsupported URL'],
   ['--backup-directory=~/backups', '"~" is not expanded'],
@@ -32,6 +31,10 @@ test.each([
   [`${continuous} --backup-keep=3`, '--backup-keep: does not limit'],
   [`${continuous} --backup-retention=1h`, '--backup-retention: backups are kept for up to'],
   [`${directory} --backup-keep=30 --backup-retention=48h`, '--backup-keep: does not limit'],
+  [
+    `${continuous}=false --backup-keep=3 --backup-retention=48h`,
+    '--backup-retention: has no effect',
+  ],
 ])('%s causes a warning', (line, text) => {
   expect(warningsOf(line)).toEqual([expect.stringContaining(text)])
 })
@@ -130,4 +133,14 @@ test.each<Given>([
   { words: [directory], environment: { METASTORE_BACKUP_KEY_FILE: '' } },
 ])('no key is missed in %j', (given) => {
   expect(setup(given).warnings).toEqual([])
+})
+
+test.each([
+  ['--backup-every=1h', 7],
+  ['--backup-retention=720h', 31],
+  ['--backup-retention=720h --backup-every=7h', 104],
+  ['--backup-retention=720h --backup-keep=7', 7],
+])('with "%s", %i scheduled snapshots are kept', (line, count) => {
+  const { configuration } = setup({ words: `${continuous}=false ${line}`.split(' ') })
+  expect(configuration.backups.keep).toBe(count)
 })

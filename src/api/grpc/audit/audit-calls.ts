@@ -35,10 +35,11 @@ interface WatchedKeys {
 export function withAudit({ routes, interceptors = [] }: Services, log: AuditLog): Services {
   const requests: Requests = new WeakMap()
   return {
-    routes: routes
-      .map((route) => withSenderDenials(route, log, requests))
-      .map((route) => withWatchDenials(route, log))
-      .map((route) => withBatchLines(route, log)),
+    routes: routes.map((route) =>
+      log.covers(actionOf(route.method.path))
+        ? withBatchLines(withWatchDenials(withSenderDenials(route, log, requests), log), log)
+        : route,
+    ),
     // First, so that it sees the requests that other interceptors reject.
     interceptors: [auditInterceptor(log, requests), ...interceptors],
   }
@@ -47,6 +48,7 @@ export function withAudit({ routes, interceptors = [] }: Services, log: AuditLog
 function auditInterceptor(log: AuditLog, requests: Requests): Interceptor {
   return ({ path, kind }) => {
     const action = actionOf(path)
+    if (!log.covers(action)) return undefined
     const isRead = methodRows.get(path)?.effect === 'read'
     const onRequest = (request: unknown, context: CallContext) =>
       void requests.set(context, request)

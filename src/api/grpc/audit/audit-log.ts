@@ -3,6 +3,7 @@ import { type ErrorCode, errorCatalogue } from '../../../base/errors/error-catal
 import { MetastoreError } from '../../../base/errors/errors.js'
 import { type AuditFields, auditFields, maxNameBytes } from './audit-fields.js'
 import { onlyReads } from './audit-methods.js'
+import { isAdminAction, isAdminChange } from './audit-scope.js'
 
 /** Who made a request. */
 export interface AuditOrigin {
@@ -24,6 +25,8 @@ export interface AuditEvent {
 
 export interface AuditLogOptions {
   readonly memberName: string
+  /** Whether to keep only administrative changes. */
+  readonly onlyAdmin?: boolean
   readonly dateMs: () => number
   /** Takes one whole line. Must not block or throw. */
   readonly write: (line: string) => void
@@ -50,10 +53,20 @@ export class AuditLog {
     this.#options = options
   }
 
+  /** Whether any request with this action can get a line. The others need not be observed. */
+  covers(action: string): boolean {
+    return !this.#options.onlyAdmin || isAdminAction(action)
+  }
+
   record({ action, origin = {}, request, response, error }: AuditEvent): void {
+    if (!this.covers(action)) return
     const outcome = outcomeOf(error)
     if (outcome !== 'denied' && onlyReads(action, request)) return
     const { author, address, reason } = origin
+    if (this.#options.onlyAdmin) {
+      const mayHaveRun = outcome === 'ok' || (outcome === 'unknown' && request !== undefined)
+      if (!mayHaveRun || !isAdminChange(action, request, author)) return
+    }
     const line = this.#line({
       action,
       outcome,

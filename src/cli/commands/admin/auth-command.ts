@@ -7,7 +7,7 @@ import { printProblem } from '../../output/printing.js'
 import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../shared/client-flags.js'
+import { withAuditedStore } from './audited-store.js'
 import { ignoring } from './ignoring.js'
 import { readNewPassword } from './new-password.js'
 
@@ -22,7 +22,7 @@ export function enableAuth(
   command: Subcommand<'auth enable'>,
   process: CommandProcess,
 ): Promise<void> {
-  return withStore(command, process, async (store) => {
+  return withAuditedStore(command, process, async (store) => {
     const changed = !(await isAuthEnabled(store))
     if (changed) await requireProtectedPeers(store)
     if (command.flags['dry-run']) {

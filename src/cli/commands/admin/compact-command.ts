@@ -16,8 +16,8 @@ import { printResult } from '../../output/result.js'
 import { revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
-import { withStore } from '../shared/client-flags.js'
 import { confirm } from '../shared/prompts.js'
+import { withAuditedStore } from './audited-store.js'
 import { ignoring } from './ignoring.js'
 
 const anyKey = Buffer.of(0)
@@ -28,7 +28,7 @@ const probeDistance = 500_000_000
 export function runCompact(command: Subcommand<'compact'>, process: CommandProcess): Promise<void> {
   const { flags } = command
   const point = pointOf(command.operands[0] ?? '')
-  return withStore(command, process, async (store) => {
+  return withAuditedStore(command, process, async (store) => {
     const current = await readRevision(store)
     const revision = await resolve(store, point ?? { revision: current })
     if (revision === undefined) {

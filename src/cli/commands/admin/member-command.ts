@@ -15,6 +15,7 @@ import { printResult } from '../../output/result.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
+import { withAuditedStore } from './audited-store.js'
 
 const promoteTimeoutMs = 60_000
 /** etcd rejects changes until all members have been connected for 5 s. */
@@ -61,7 +62,7 @@ export function addMember(
     )
   }
   peerUrls.sort()
-  return withStore(command, process, async (store) => {
+  return withAuditedStore(command, process, async (store) => {
     const members = await readMembers(store)
     const earlier = members.find(
       (each) => [name, ''].includes(each.name) && `${each.peerUrls.toSorted()}` === `${peerUrls}`,
@@ -105,7 +106,7 @@ export function promoteMember(
   process: CommandProcess,
 ): Promise<void> {
   const [wanted = ''] = command.operands
-  return withStore(command, process, async (store, flags) => {
+  return withAuditedStore(command, process, async (store, flags) => {
     if (command.flags['dry-run']) {
       const member = selectMember(await readMembers(store), wanted)
       const action = `${member.isLearner ? 'promote' : 'keep'} ${describe(member)}`
@@ -145,7 +146,7 @@ export function removeMember(
   command: Subcommand<'member remove'>,
   process: CommandProcess,
 ): Promise<void> {
-  return withStore(command, process, async (store) => {
+  return withAuditedStore(command, process, async (store) => {
     const members = await readMembers(store)
     const [wanted = ''] = command.operands
     const awaited = members.some((each) => matches(each, wanted)) ? [] : await readAwaited(store)

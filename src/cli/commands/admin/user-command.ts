@@ -22,6 +22,7 @@ import {
   permissionJson,
   permissionsOf,
 } from './access.js'
+import { withAuditedStore } from './audited-store.js'
 import { grantRootRole, isAuthEnabled, root, warnIfOpen } from './auth-command.js'
 import { ignoring } from './ignoring.js'
 import { describeGrants, keptGrants, type RolePermissions, removalAdvice } from './kept-grants.js'
@@ -109,7 +110,7 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
   const role = ownRole(name)
   const prefixes = permissionsOf(flags)
   const wanted = flags.force ? prefixes : prefixes.map(narrowToTopic)
-  return withStore(command, process, async (store) => {
+  return withAuditedStore(command, process, async (store) => {
     const directory = await readDirectory(store)
     const team = teamOf(directory, name)
     // Between etcd's requests, an owner could set the login of a user that has no access yet.
@@ -233,7 +234,7 @@ export function removeUser(
   if (name === root && !onlyLeases) {
     throw configurationError('user remove: root cannot be removed or restricted')
   }
-  return withStore(command, process, async (store) => {
+  return withAuditedStore(command, process, async (store) => {
     const directory = await readDirectory(store)
     if (!isPartial) return removeWithLeases(store, directory, command, process)
     const isOwner = (directory.users.get(name)?.ownedPrefixes.length ?? 0) > 0
@@ -377,7 +378,7 @@ export function changePassword(
 ): Promise<void> {
   const [name = ''] = command.operands
   rejectLoginPassword(command, process)
-  return withStore(command, process, async (store, flags) => {
+  return withAuditedStore(command, process, async (store, flags) => {
     const directory = await readDirectory(store)
     if (!directory.isAdmin || directory.users.get(name)?.binding !== undefined) {
       return setPasswordAtomically(store, directory, command, process)

@@ -21,6 +21,10 @@ export interface Cluster {
 export const configFileName = 'metastore.yaml'
 export const dataFolderName = 'data'
 export const backupKeyFileName = 'backup.key'
+export const auditLogFileName = 'audit.log'
+
+/** How much of its past a new cluster keeps. */
+export const kept = { backupDays: 30, auditFiles: 10, auditFileMib: 10 } as const
 
 const backupKeyVariable = 'METASTORE_BACKUP_KEY_FILE'
 export const backupKeyExport = `export ${backupKeyVariable}=`
@@ -104,6 +108,7 @@ export function configFileText(
   const backup = `
 # Back up every change, and restore the backup if all members have lost their data.
 backup-directory: ${JSON.stringify(plan.backupUrl)}
+backup-retention: ${kept.backupDays * 24}h
 ${encryptsBackups ? `backup-key-file: ${backupKeyFileName}\n` : ''}`
   return `# Start this member with: metastore --config-file ${configFileName}
 paths-relative-to-file: true
@@ -125,6 +130,12 @@ initial-auth: true
 auto-replace: true
 auto-promote: true
 auto-compaction-retention: 168h
+
+# Record who changed users, rules and members, outside the data that a recovery replaces.
+audit-log: ${auditLogFileName}
+audit-log-scope: admin
+enable-log-rotation: true
+log-rotation-config-json: '{"maxsize": ${kept.auditFileMib}, "maxbackups": ${kept.auditFiles - 1}}'
 
 client-transport-security:
   cert-file: server.crt

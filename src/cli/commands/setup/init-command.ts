@@ -26,6 +26,7 @@ import {
   urlOf,
 } from './cluster-plan.js'
 import {
+  auditLogFileName,
   backupKeyFileName,
   backupKeyFiles,
   clientIdentity,
@@ -33,6 +34,7 @@ import {
   createCas,
   type Folder,
   identityFiles,
+  kept,
   memberFolder,
 } from './folder-contents.js'
 import { createEntries } from './new-files.js'
@@ -101,9 +103,18 @@ export async function runInit(command: Subcommand<'init'>, process: CommandProce
           `Backups are encrypted with ${result.backupKeyPath}. If you lose that key, you lose the backups: keep a copy away from them and from the members.`,
         ]
       : []),
+    ...diskCosts(plan),
     `Run "metastore cert renew" before ${dateOf(result.expires)}, when the certificates expire.`,
   ]
   await printResult(lines, result, command, process)
+}
+
+function diskCosts({ backupUrl }: ClusterPlan): string[] {
+  const { backupDays, auditFiles, auditFileMib } = kept
+  const audit = `Each member logs changes of users, rules and members to ${auditLogFileName} in its folder, using up to ${auditFiles * auditFileMib} MiB.`
+  // The daily snapshots must begin before the first restorable moment.
+  const backup = `Backups reach back ${backupDays} days (backup-retention): allow for ${backupDays + 2} copies of the data, plus all changes in that time.`
+  return backupUrl === undefined ? [audit] : [backup, audit]
 }
 
 /** What `--json` prints for a member. */

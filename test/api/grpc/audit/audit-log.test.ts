@@ -113,3 +113,29 @@ test.for([
 ])('the login name %s is logged as %s', ([name, user]) => {
   expect(lineOf({ action: 'Auth.Authenticate', request: { name } })).toMatchObject({ user })
 })
+
+test.for<[AuditEvent, boolean]>([
+  [{ action: 'Auth.UserDelete', request: { name: 'ann' } }, true],
+  [{ action: 'Auth.AuthDisable', request: {} }, true],
+  [{ action: 'Users.Change', request: { name: 'ann' }, error: 'context-canceled' }, true],
+  [{ action: 'Cluster.AutoRemove', request: { id: 1n } }, true],
+  [{ action: 'KV.Compact', request: { revision: 2 } }, true],
+  [{ action: 'Admin.RevokeUserLeases', request: { user: 'bob' }, origin: { author: 'ann' } }, true],
+  [
+    { action: 'Admin.RevokeUserLeases', request: { user: 'ann' }, origin: { author: 'ann' } },
+    false,
+  ],
+  [{ action: 'Users.Change', error: 'context-canceled' }, false],
+  [{ action: 'Users.Change', request: { name: 'ann', dryRun: true } }, false],
+  [{ action: 'Auth.UserAdd', request: { name: 'ann' }, error: 'permission-denied' }, false],
+  [{ action: 'Auth.RoleAdd', request: { name: 'ann' }, error: 'role-exists' }, false],
+  [{ action: 'Auth.Authenticate', request: { name: 'ann' }, error: 'login-failed' }, false],
+  [{ action: 'Maintenance.Alarm', request: {} }, false],
+  [{ action: 'KV.Put', request: { key: bytes('k') } }, false],
+  [{ action: 'Lease.Expire', request: { id: 1n } }, false],
+])('the admin scope keeps only administrative changes (%#)', ([event, isKept]) => {
+  const lines: string[] = []
+  const write = (line: string) => void lines.push(line)
+  new AuditLog({ memberName: 'a', onlyAdmin: true, dateMs: () => 0, write }).record(event)
+  expect(lines.length).toBe(isKept ? 1 : 0)
+})

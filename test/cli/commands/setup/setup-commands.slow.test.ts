@@ -94,6 +94,29 @@ test('the backup key is private, and only admin and the members have it', async 
   expect(configurationOf('a').backups.keyFile).toBe(pathOf('a/backup.key'))
 })
 
+test('init says what its backups and audit log cost, and later members get the same', async () => {
+  expect((await run(initEncrypted)).out).toMatch(/30 days.*32 copies.*\n.*audit\.log.*100 MiB/)
+  await succeed('cert member c=10.0.0.3')
+  for (const name of 'ac') {
+    expect(configurationOf(name)).toMatchObject({
+      backups: { continuous: { retentionMs: 30 * 86_400_000 } },
+      auditLog: {
+        path: pathOf(`${name}/audit.log`),
+        onlyAdmin: true,
+        rotation: { maxBytes: 10 * 2 ** 20, maxBackups: 9 },
+      },
+    })
+  }
+})
+
+test('a later member of a cluster without an audit log or a retention gets neither', async () => {
+  await succeed('init a=10.0.0.1 --backup-url s3://bucket/prod')
+  const settings = /^(audit-log|.*log-rotation|backup-retention).*\n/gm
+  writeFileSync(pathOf('a/metastore.yaml'), read('a/metastore.yaml').replace(settings, ''))
+  await succeed('cert member b=10.0.0.2')
+  expect(read('b/metastore.yaml')).not.toMatch(settings)
+})
+
 test('an unencrypted backup must be asked for, and stays so for later members', async () => {
   expect((await run(`${initEncrypted} --encrypt-backups=no`)).err).toContain('true or false')
   await succeed(`${initEncrypted} --encrypt-backups=false`)
