@@ -22,7 +22,7 @@ export const jsonFields: Readonly<Record<string, string>> = {
   watch: `one ${entry} per line, with a \`type\``,
   cp: `the resolved \`source\` and \`destination\`, the number \`unchanged\`, ${reverted}`,
   mv: 'the same fields as [`cp`](#metastore-cp)',
-  history: `an array with an ${entry} for each change. It also has \`type\` and \`kind\`, and \`time\` (UTC), \`author\`, \`address\` and \`reason\` if known. ${masked}`,
+  history: `an array with an ${entry} for each change. It also has \`type\` and \`kind\`, and \`time\` (UTC), \`author\`, \`address\` and \`reason\` if known. With \`--follow\`, each line is an object with one \`revision\`, its \`kind\`, \`time\`, \`author\`, \`address\` and \`reason\`, its \`changes\`, and the number \`omitted\` if there are too many. ${masked}`,
   diff: `an array of objects with the ${entry} \`before\` and \`after\`. With two prefixes, these are the \`key\`, \`value\` and \`revision\` in the first and the second. ${masked}`,
   undo: `\`undoneRevision\`, the keys that changed later as \`conflicts\`, ${reverted}`,
   rollback: `\`targetRevision\`, ${reverted}`,

@@ -34,6 +34,7 @@ import {
   copy,
   type MoveOptions,
 } from './copy.js'
+import { type FollowHistoryOptions, followHistory, type HistoryRevision } from './follow-history.js'
 import {
   type DiffOptions,
   type DiffResult,
@@ -281,6 +282,14 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     options: HistoryOptions = {},
   ): AsyncIterableIterator<HistoryEntry<Value>> {
     return history(this.#context, target, options)
+  }
+
+  /** Yields each new revision of a key or prefix in order, without leased keys and rollout state. */
+  followHistory(
+    target: string | { readonly prefix: string },
+    options?: FollowHistoryOptions,
+  ): Subscription<HistoryRevision<Value>> {
+    return followHistory(this.#context, target, options)
   }
 
   /** Returns when a key was last changed and by whom, or undefined if it does not exist. */

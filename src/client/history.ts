@@ -131,13 +131,21 @@ export function history<Value>(
   options: HistoryOptions,
 ): AsyncIterableIterator<HistoryEntry<Value>> {
   checkOptions(options, 'since', 'until', 'author', 'onError', 'signal')
+  return readHistory(context, filterOf(context, target, options), options)
+}
+
+export function filterOf(
+  context: ClientContext<unknown>,
+  target: string | { readonly prefix: string },
+  options: HistoryOptions,
+): Partial<ListHistoryRequest> {
   const boundOf = (point: PointInTime | undefined) => {
     const parsed = point === undefined ? undefined : parsePoint(context.connection, point)
     return { revision: 0, timeMs: 0, ...parsed }
   }
   const since = boundOf(options.since)
   const until = boundOf(options.until)
-  const request = {
+  return {
     ...rangeOf(context.keys, target),
     sinceRevision: since.revision,
     sinceTimeMs: since.timeMs,
@@ -145,7 +153,6 @@ export function history<Value>(
     untilTimeMs: until.timeMs,
     author: options.author ?? '',
   }
-  return readHistory(context, request, options)
 }
 
 function rangeOf(keys: KeyCodec, target: string | { readonly prefix: string }): KeyRange {
@@ -288,7 +295,14 @@ function requirePoint(name: string, point: unknown): void {
   checkOptions({ [name]: point }, name)
 }
 
-function infoOf({ revision, timeMs, author, address, reason, kind }: WireInfo): RevisionInfo {
+export function infoOf({
+  revision,
+  timeMs,
+  author,
+  address,
+  reason,
+  kind,
+}: WireInfo): RevisionInfo {
   return {
     revision,
     time: timeMs === 0 ? undefined : new Date(timeMs),

@@ -24,6 +24,7 @@ export type { CampaignOptions, CampaignWork } from './coordination/campaign.js'
 export type { Leadership, Lock } from './coordination/lock.js'
 export type { Registration } from './coordination/registration.js'
 export type { CompareOptions, CompareResult, CopyOptions, CopyResult, MoveOptions } from './copy.js'
+export type { FollowHistoryOptions, HistoryRevision } from './follow-history.js'
 export type {
   DiffOptions,
   DiffResult,
@@ -34,9 +35,16 @@ export type {
   RollbackOptions,
   RollbackResult,
 } from './history.js'
+export { infoOf } from './history.js'
 export { callHistory, type PointInTime, revisionOf } from './history-calls.js'
 export type { KeyError } from './key-error.js'
 export type { Lease, LeaseOptions } from './lease.js'
+export {
+  describeGap,
+  type FeedRevision,
+  HistoryFeed,
+  type HistoryGap,
+} from './live/history-feed.js'
 export type { LiveMap, LiveOptions } from './live/live.js'
 export type { LiveChange } from './live/live-copy.js'
 export type { LiveError, LiveEvents } from './live/live-emitter.js'

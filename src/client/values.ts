@@ -151,6 +151,7 @@ const optionRules: Readonly<Record<string, OptionRule>> = {
   previous: boolean,
   expand: boolean,
   signal: ['an AbortSignal', isSignal],
+  onGap: ['a function', (value) => typeof value === 'function'],
   onError: ['a function', (value) => typeof value === 'function'],
 }
 

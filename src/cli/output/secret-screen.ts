@@ -20,6 +20,7 @@ export class SecretScreen {
   readonly #isActive: boolean
   readonly #isRequested: boolean
   #hasMasked = false
+  #hasHinted = false
 
   /** @throws MetastoreError `configuration-invalid` */
   constructor(flags: SecretFlags, { stderr }: CommandProcess) {
@@ -58,9 +59,10 @@ export class SecretScreen {
     }
   }
 
-  /** Says how to reveal the secrets, if any were masked. */
+  /** Says once how to reveal the secrets, if any were masked. */
   printHint(): void {
-    if (!this.#hasMasked || this.#isRequested) return
+    if (!this.#hasMasked || this.#isRequested || this.#hasHinted) return
+    this.#hasHinted = true
     printProblem(
       this.#stderr,
       'values that look like secrets are masked; add --show-secrets to see them',

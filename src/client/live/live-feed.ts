@@ -10,6 +10,9 @@ export interface FeedBatch {
   readonly revision: number
 }
 
+/** `compactRevision` is positive if the watch could restart there. */
+type FailureListener = (error: MetastoreError, compactRevision?: number) => void
+
 /**
  * A watch that fails instead of resuming after a disconnect, because the next server may have
  * another history under the same revisions and cluster ID. It has a single reader.
@@ -17,7 +20,7 @@ export interface FeedBatch {
 export class LiveFeed implements WatchListener {
   readonly #control: WatchControl
   readonly #range: KeyRange
-  readonly #onFailure: (error: MetastoreError) => void
+  readonly #onFailure: FailureListener
   readonly #queue = new WatchQueue<FeedBatch>(() => this.#control.drained())
   #fragments: (readonly Event[])[] = []
   #isCreated = false
@@ -25,8 +28,8 @@ export class LiveFeed implements WatchListener {
   /** @throws MetastoreError if the store or client is closed */
   constructor(
     calls: StoreCalls,
-    range: KeyRange & Partial<Pick<WatchCreateRequest, 'startRevision'>>,
-    onFailure: (error: MetastoreError) => void,
+    range: KeyRange & Partial<Pick<WatchCreateRequest, 'startRevision' | 'progressNotify'>>,
+    onFailure: FailureListener,
   ) {
     this.#range = range
     this.#onFailure = onFailure
@@ -61,8 +64,9 @@ export class LiveFeed implements WatchListener {
   }
 
   send(response: WatchResponse): boolean {
-    if (response.canceled) this.#onFailure(errorOfCancel(response, this.#range.key))
-    else if (response.created && this.#isCreated) this.interrupted()
+    if (response.canceled) {
+      this.#onFailure(errorOfCancel(response, this.#range.key), response.compactRevision)
+    } else if (response.created && this.#isCreated) this.interrupted()
     else if (response.fragment) this.#fragments.push(response.events)
     else this.#add(response)
     return this.#queue.acceptsMore()

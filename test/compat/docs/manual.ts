@@ -23,7 +23,7 @@ export async function codeBlocks(page: string) {
 /** Pairs a shell block's commands with its outputs, if any. A command that writes to a file has none. */
 export function shellCommands(code: string, outputs: readonly string[]) {
   const commands: string[] = code.match(/.*<<'(\w+)'\n[\s\S]*?\n\1$|.+/gm) ?? []
-  const prints = (command: string) => !/ > \S+$/.test(command)
+  const prints = (command: string) => !/^cat > | > \S+$/.test(command)
   if (outputs.length > 0 && outputs.length !== commands.filter(prints).length) {
     throw new Error(`quote one output for each command of this block:\n${code}`)
   }

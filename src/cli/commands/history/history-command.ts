@@ -1,51 +1,36 @@
-import { toByteString } from '../../../base/encoding/bytes.js'
-import { escapeControls } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
-import { formatLocalTime } from '../../../base/time/point-in-time.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { isHiddenRecord } from '../../../domain/keys/client-keys.js'
 import { HistoryService } from '../../../wire/generated/services.js'
-import {
-  type Event,
-  EventType,
-  ListHistoryRequest,
-  type ListHistoryResponse,
-  RevisionInfo,
-  RevisionKind,
-} from '../../../wire/index.js'
-import { describeKey, describeValue } from '../../output/diff-printing.js'
-import { jsonOf, KeyOutput } from '../../output/key-output.js'
+import { ListHistoryRequest, type ListHistoryResponse, RevisionInfo } from '../../../wire/index.js'
+import { KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
 import { countOf, pointOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
-import { changeOf } from './diff-command.js'
+import { follow } from './follow-command.js'
 import { findGaps } from './history-gaps.js'
+import { describeEvent, describeRevision, jsonOfEvent, jsonOfInfo } from './history-printing.js'
 import { findRange, possibleRanges } from './history-scope.js'
 
 const pageSize = 1000
-
-const kindNames: Readonly<Record<number, string>> = {
-  [RevisionKind.CLIENT]: 'client',
-  [RevisionKind.PROGRAM]: 'program',
-  [RevisionKind.LEASE_EXPIRY]: 'lease-expiry',
-  [RevisionKind.LEASE_REVOKE]: 'lease-revoke',
-  [RevisionKind.ROLLBACK]: 'rollback',
-  [RevisionKind.INTERNAL]: 'internal',
-}
 
 /** Runs `metastore history`. */
 export function runHistory(command: Subcommand<'history'>, process: CommandProcess): Promise<void> {
   const ranges = possibleRanges(command)
   const filter = filterOf(command)
+  if (command.flags.exec !== undefined && !command.flags.follow) {
+    throw configurationError('--exec requires --follow')
+  }
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
   const isJson = command.flags.json
   const output = new KeyOutput(process.stdout)
   const secrets = new SecretScreen(command.flags, process)
   return withStore(command, process, async (store) => {
     const request = ListHistoryRequest.create({ ...filter, ...(await findRange(store, ranges)) })
+    if (command.flags.follow) return follow(command, process, store, request)
     let printed = 0
     let lastRevision = 0
     let currentRevision = 0
@@ -56,7 +41,7 @@ export function runHistory(command: Subcommand<'history'>, process: CommandProce
       for (const event of listed.slice(0, limit - printed)) {
         const revision = event.kv.modRevision
         const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
-        if (isJson) output.element(jsonOfChange(event, info, secrets))
+        if (isJson) output.element({ ...jsonOfEvent(event, secrets), ...jsonOfInfo(info) })
         else {
           if (revision !== lastRevision) output.line(describeRevision(info))
           output.line(`  ${describeEvent(event, secrets)}`)
@@ -110,42 +95,4 @@ async function* pagesOf(
     yield page
     cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
   } while (cursor.before > 0)
-}
-
-/** Names and reasons are quoted, so that neither can pass for another field or line. */
-function describeRevision({ revision, timeMs, author, address, reason, kind }: RevisionInfo) {
-  const quoted = (text: string) => escapeControls(JSON.stringify(text))
-  const fields = [`revision ${revision}`, timeMs > 0 ? formatLocalTime(timeMs) : 'unknown time']
-  if (kind !== RevisionKind.CLIENT && kindNames[kind]) fields.push(kindNames[kind])
-  if (author !== '') fields.push(`by ${quoted(author)}`)
-  else if (kind === RevisionKind.CLIENT) fields.push('anonymous')
-  else if (kind === RevisionKind.UNKNOWN) fields.push('unknown author')
-  if (address !== '') fields.push(`from ${escapeControls(address)}`)
-  if (reason !== '') fields.push(`reason ${quoted(reason)}`)
-  return fields.join('  ')
-}
-
-function describeEvent({ type, kv }: Event, secrets: SecretScreen): string {
-  const key = describeKey(toByteString(kv.key))
-  if (type !== EventType.PUT) return `del ${key}`
-  const { after = '' } = secrets.mask(changeOf(undefined, kv))
-  return `put ${key} = ${describeValue(after)}`
-}
-
-function jsonOfChange(
-  { type, kv }: Event,
-  info: RevisionInfo,
-  secrets: SecretScreen,
-): Record<string, unknown> {
-  const isPut = type === EventType.PUT
-  return {
-    type: isPut ? 'put' : 'delete',
-    ...(isPut && secrets.jsonOf(changeOf(undefined, kv)).after),
-    ...jsonOf(kv, false),
-    time: info.timeMs > 0 ? new Date(info.timeMs).toISOString() : undefined,
-    kind: kindNames[info.kind] ?? 'unknown',
-    author: info.author || undefined,
-    address: info.address || undefined,
-    reason: info.reason || undefined,
-  }
 }

@@ -12,10 +12,12 @@ const maxOutputLength = 8192
 const outputWaitMs = 200
 
 export interface HookOptions {
-  readonly name: 'check' | 'reload' | 'ready'
+  readonly name: 'check' | 'reload' | 'ready' | 'exec'
   readonly command: string
   readonly env: NodeJS.ProcessEnv
   readonly clock: Clock
+  /** The command's standard input, which it need not read. */
+  readonly input?: string
 }
 
 /** A command that ran and failed, with the end of what it printed. */
@@ -31,23 +33,24 @@ export class HookError extends Error {
 }
 
 /**
- * Runs `--check`, `--reload` or `--ready` in the shell. The timeout and the signal kill its process group.
+ * Runs the command of a flag in the shell. The timeout and the signal kill its process group.
  * @throws HookError
  */
 export async function runHook(
-  { name, command, env, clock }: HookOptions,
+  { name, command, env, clock, input }: HookOptions,
   file: string | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   if (signal.aborted) throw new HookError(`--${name} was interrupted`, '')
   // A reload may start a daemon, which a pipe to this process would break when this process exits.
-  const sink = name === 'reload' ? 2 : 'pipe'
+  const sink = name === 'reload' || name === 'exec' ? 2 : 'pipe'
   const child = spawn(command, {
     shell: true,
     detached: process.platform !== 'win32',
-    stdio: ['ignore', sink, sink],
+    stdio: [input === undefined ? 'ignore' : 'pipe', sink, sink],
     env: { ...env, [fileVariable]: file },
   })
+  child.stdin?.on('error', () => {}).end(input)
   let output = ''
   for (const stream of [child.stdout, child.stderr]) {
     stream?.setEncoding('utf8').on('data', (text: string) => {
@@ -75,6 +78,7 @@ export async function runHook(
   timer.cancel()
   signal.removeEventListener('abort', interrupt)
   if (problem !== undefined) await pause(clock, outputWaitMs, closed.signal)
+  child.stdin?.destroy()
   child.stdout?.destroy()
   child.stderr?.destroy()
   if (problem === undefined) return
