@@ -28,7 +28,8 @@ export const jsonFields: Readonly<Record<string, string>> = {
   rollback: `\`targetRevision\`, ${reverted}`,
   export:
     'the [export](../guides/import-export.md#export-files) or, with `--output`, one object per line and event: `path`, `state` and `revision`. The state is `updated`, `unchanged` or `reloaded`. After a failure it is `kept` or `reload-failed`, with `error` and `output` instead of the revision',
-  import: `the numbers \`added\`, \`changed\`, \`deleted\` and \`unchanged\`, \`dryRun\`, any \`skipped\` keys of clients, and the \`revision\` written. \`--wait\` adds \`wait\`, with the output of \`instances\`. A dry run adds ${changes}`,
+  import: `the numbers \`added\`, \`changed\`, \`deleted\` and \`unchanged\`, \`dryRun\`, any \`skipped\` keys of clients, and the \`revision\` written. \`--wait\` adds \`wait\`, with the output of \`instances\`. Also \`undo\` with its commands, any \`editCount\` and \`adopted\`, and ${changes}.
+Each of the \`edits\` and \`possibleEdits\` that it replaces has \`key\`, \`revision\`, \`time\`, \`kind\`, \`author\`, \`address\` and \`reason\`. Except in a dry run, these lists stop at 100 entries, and \`truncated\` is set`,
   instances: `\`revision\`, \`instances\`, \`disappeared\`, the \`skipped\` reports with their \`key\` and \`problem\`, \`rollouts\` and \`rejections\` if there are any, and the revisions \`lifted\` with \`--retry\` or \`promoted\` with \`--promote\`.
 An instance has \`key\`, \`host\`, \`pid\`, \`state\`, \`prefixes\`, \`revision\`, \`undo\` and \`rejected\`, with its \`revision\`, \`key\`, \`reason\` and \`cause\`.
 A rollout has \`reports\`, \`prefixes\`, the \`stable\` revision, a \`state\` of \`stable\`, \`pending\`, \`trial\`, \`halted\` or \`idle\`, and any \`trial\`, with its \`revision\`, \`stage\`, \`leftMs\`, \`repeats\`, \`reason\` and \`cause\`.

@@ -33,6 +33,8 @@ export interface Caller {
   readonly address?: string | undefined
   /** The reason in the request's metadata. */
   readonly reason?: string | undefined
+  /** The request's metadata declares it an import. Recorded as the revision's kind; grants nothing. */
+  readonly isImport?: boolean | undefined
 }
 
 export const anonymous: Caller = {
@@ -50,6 +52,7 @@ export const anonymous: Caller = {
   certificateName: undefined,
   address: undefined,
   reason: undefined,
+  isImport: undefined,
 }
 
 /** A member or its embedding program. */

@@ -87,6 +87,11 @@ const storedFormats = {
   chargedEntry: { name: 'charged entry', introducedIn: { 1: '0.12.0' } },
   /** The optional field `not_after_ms` in a login's entry, which then requires 0.12.0. Without it, only the idle timeout applies. */
   sessionExpiry: { name: 'session expiry', introducedIn: { 1: '0.12.0' } },
+  /**
+   * The revision kind IMPORT, and `is_import` in a stamp, which require 0.12.0. In a snapshot file it is an optional field, which
+   * earlier releases ignore. Also the optional fields `marks_imports` and `imports_since`, which they drop. Without those, any revision may be an import.
+   */
+  importKind: { name: 'import kind', introducedIn: { 1: '0.12.0' } },
   /** The files of a continuous backup. A segment's version also covers its recorded hashes. */
   archiveSegment: { name: 'archive segment', introducedIn: { 1: '0.4.0' } },
   /** The optional fields `changed_nothing` and `original_checksum` in an archived command. Without them, it is the whole entry. */

@@ -38,6 +38,7 @@ export interface RevisionInfo {
     | 'lease-revoke'
     | 'rollback'
     | 'internal'
+    | 'import'
 }
 
 /** One change to a key, with the info of its revision. A deletion has no value. */
@@ -122,6 +123,7 @@ const kindNames: Readonly<Record<number, RevisionInfo['kind']>> = {
   [RevisionKind.LEASE_REVOKE]: 'lease-revoke',
   [RevisionKind.ROLLBACK]: 'rollback',
   [RevisionKind.INTERNAL]: 'internal',
+  [RevisionKind.IMPORT]: 'import',
 }
 
 /** Validates the arguments at once, and reads when the iteration starts. */

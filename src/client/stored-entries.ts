@@ -69,9 +69,8 @@ export function transferStoreOf(store: ImportStore, reason?: string): TransferSt
     readSchema: async (prefix) => (await getSchema(store, fromByteString(prefix))).files,
     async transact(changes, guards, options) {
       const request = { compare: guards.map(compareOf), success: changes.map(operationOf) }
-      return revisionOf(
-        await store.txn(request, options?.isProbe ? { repeatable: true } : { reason }),
-      )
+      const sent = options?.isProbe ? { repeatable: true } : { reason, isImport: options?.isImport }
+      return revisionOf(await store.txn(request, sent))
     },
     async import(changes, guards, options) {
       const request = {
@@ -79,7 +78,8 @@ export function transferStoreOf(store: ImportStore, reason?: string): TransferSt
         guards: guards.map(compareOf),
         isUndo: options?.isUndo,
       }
-      return revisionOf(await store.call(KeysService.import, request, { reason }))
+      const sent = { reason, isImport: options?.isImport }
+      return revisionOf(await store.call(KeysService.import, request, sent))
     },
     kindOf,
   }

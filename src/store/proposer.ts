@@ -100,8 +100,8 @@ function commandOf(init: Partial<Command>, header: CommandHeader | undefined): C
 
 /** Revalidates the caller's token, and keeps what is recorded about the request. */
 export function refreshed(caller: Caller): Caller {
-  const { certificateName, address, reason } = caller
-  return { ...(caller.refresh?.() ?? caller), certificateName, address, reason }
+  const { certificateName, address, reason, isImport } = caller
+  return { ...(caller.refresh?.() ?? caller), certificateName, address, reason, isImport }
 }
 
 /**

@@ -5,7 +5,7 @@ import { GlitchDetector, glitchToleranceMs, type TimeReading } from './clock-gli
 import type { ClusterTime } from './cluster-time.js'
 import { type MemberVersions, makeRequire } from './membership/members.js'
 import { type RevisionAtTime, type RevisionTimes, specOf } from './mvcc/index.js'
-import { clockGlitchVersion, historyVersion } from './mvcc/release.js'
+import { clockGlitchVersion, historyVersion, importKindVersion } from './mvcc/release.js'
 import type { ReplicatedState } from './replicated-state.js'
 
 /** How far a client's clock may be ahead before its "now" is rejected as being in the future. */
@@ -99,9 +99,21 @@ export class Stamps {
       address: address ?? '',
       reason: reason ?? '',
     })
+    this.#markImport(command, command.stamp, caller)
     if (this.#isRecording && glitch === undefined) return
     // The first stamps raise the state's required version, which starts the recording.
     makeRequire(command, glitch === undefined ? historyVersion : clockGlitchVersion)
+  }
+
+  /** Only an import raises the required version, so other writes leave a downgrade possible. */
+  #markImport(command: Command, stamp: Stamp, { isImport }: Caller): void {
+    const { state, versions } = this.#parts
+    const isFirst = state.keyValues.importsSince === undefined
+    if (!(isFirst || isImport) || !versions.canRequire(importKindVersion)) return
+    if (isFirst) stamp.marksImports = true
+    if (!isImport) return
+    stamp.isImport = true
+    makeRequire(command, importKindVersion)
   }
 
   #glitchToReport(now: TimeReading): ClockGlitch | undefined {

@@ -133,6 +133,18 @@ export function planImport(
   }
 }
 
+/** Plans to write the entries' own values again, which makes an import their last writer. */
+export function planRewrite(
+  entries: readonly StoredEntry[],
+  limits: TransactionLimits,
+): ImportPlan {
+  const changes = entries
+    .map((before) => ({ key: before.key, before, after: before.value }))
+    .sort((left, right) => (left.key < right.key ? -1 : 1))
+  const batches = batchesOf(changes, limits)
+  return { changes, batches, unchanged: 0, unchangedEntries: [], skipped: [], forced: undefined }
+}
+
 function isNoSetting(entry: StoredEntry | undefined): boolean {
   return entry?.isCoordination === true || isBookkeeping(entry)
 }

@@ -24,7 +24,8 @@ export interface ApplyOptions {
 }
 
 export type ApplyOutcome =
-  | { readonly isComplete: true; readonly revision: number }
+  /** `revisions` has one per request, oldest first. */
+  | { readonly isComplete: true; readonly revisions: readonly number[] }
   | {
       readonly isComplete: false
       /** A {@link WriteConflict}, the signal's reason, or the error of a request. */
@@ -61,13 +62,14 @@ export async function applyPlan(
   const batches = atomicLimits ? [plan.changes] : plan.batches
   let applied = 0
   let inDoubt = 0
-  let revision = 0
+  const revisions: number[] = []
+  const mark = { isImport: true }
   const write = async (batch: readonly Change[], guarded: PrefixRead | undefined) => {
     if (signal.aborted) throw signal.reason
     inDoubt = batch.length
     const written = await (atomicLimits
-      ? store.import(batch, importGuards(plan, guarded, { ...options, limits: atomicLimits }))
-      : store.transact(batch, transactionGuards(batch, plan, guarded, options)))
+      ? store.import(batch, importGuards(plan, guarded, { ...options, limits: atomicLimits }), mark)
+      : store.transact(batch, transactionGuards(batch, plan, guarded, options), mark))
     inDoubt = 0
     return written
   }
@@ -78,10 +80,10 @@ export async function applyPlan(
       const written = await writeAmidClientKeys(store, plan, guarded, (read) => write(batch, read))
       if (written === undefined) throw await findConflict(store, batch, limits)
       applied += batch.length
-      revision = written
+      revisions.push(written)
       options.onProgress(applied)
     }
-    return { isComplete: true, revision }
+    return { isComplete: true, revisions }
   } catch (error) {
     const kind = store.kindOf(error)
     // etcd may apply a write and still report that it is out of space.

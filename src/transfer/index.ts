@@ -29,6 +29,7 @@ export {
   type ImportPlan,
   planImport,
   plannedKeys,
+  planRewrite,
   pruningPrefix,
   type TransactionLimits,
 } from './import-plan.js'

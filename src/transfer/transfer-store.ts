@@ -29,6 +29,11 @@ export interface StoredRule {
   readonly quota: { readonly bytes: number; readonly writesPerSecond: number } | undefined
 }
 
+interface WriteMark {
+  /** Gives the revision the kind IMPORT. */
+  readonly isImport?: boolean
+}
+
 /** After any failure but `unknown` and `no-space`, the request has changed nothing. */
 export type FailureKind = 'denied' | 'too-large' | 'rejected' | 'no-space' | 'unknown'
 
@@ -50,13 +55,13 @@ export interface TransferStore {
   transact(
     changes: readonly Change[],
     guards: readonly Guard[],
-    options?: { readonly isProbe: boolean },
+    options?: WriteMark & { readonly isProbe?: boolean },
   ): Promise<number | undefined>
   /** Sends `Keys.Import`, which also guards every key that it changes. */
   import(
     changes: readonly Change[],
     guards: readonly Guard[],
-    options?: { readonly isUndo: boolean },
+    options?: WriteMark & { readonly isUndo?: boolean },
   ): Promise<number | undefined>
   kindOf(error: unknown): FailureKind
 }

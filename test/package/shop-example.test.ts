@@ -232,6 +232,13 @@ describe('in production', () => {
     await expectJobRuns()
   })
 
+  test('a deploy keeps that undo, and adopts it once the file matches', async () => {
+    edit('discountPercent', 12)
+    const { code, output } = await shop.run(shop.readme.deploy)
+    expect([code, output]).toEqual([1, expect.stringContaining(`${discountKey} was edited`)])
+    await deployDiscount(10)
+  })
+
   test('in a rolling restart of the instances, each leader hands over within a second', async () => {
     for (let restarts = 0; restarts < 2; restarts++) {
       const [leader] = leaders()

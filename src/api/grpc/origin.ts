@@ -1,4 +1,5 @@
 import { anonymous, type Caller } from '../../base/caller.js'
+import { importMark } from '../../base/import-mark.js'
 import { reasonOf } from '../../base/reason.js'
 import type { Peer } from '../../net/rpc/call-context.js'
 import { certificateNameOf } from '../../net/rpc/client-id.js'
@@ -9,15 +10,16 @@ import type { Sender } from '../../net/rpc/requests/request-limits.js'
 const connectionCallers = new WeakMap<Peer, Caller>([[inProcessPeer, anonymous]])
 
 /**
- * Adds what a revision records besides the user: the certificate name, address and reason.
+ * Adds what a revision records besides the user: the certificate name, address, reason and kind.
  * @throws MetastoreError `invalid-reason`
  */
 export function withOrigin(caller: Caller, sender: Sender): Caller {
   const connection = connectionCaller(sender.peer)
   const reason = reasonOf(sender)
-  if (caller === anonymous && reason === undefined) return connection
+  const isImport = sender.metadata(importMark.header) === importMark.value
+  if (caller === anonymous && reason === undefined && !isImport) return connection
   const { certificateName, address } = connection
-  return { ...caller, certificateName, address, reason }
+  return { ...caller, certificateName, address, reason, isImport }
 }
 
 /** Returns the anonymous caller with the connection's certificate name and IP address. */

@@ -99,6 +99,10 @@ export const transferCommands = [
         'JSON Schema that the prefix must match after the import, besides any stored one',
       ),
       flag('--no-atomic', 'Change or delete keys in several revisions if one cannot hold them all'),
+      flag(
+        '--keep-edits',
+        'Fail instead of replacing a value that something other than an import wrote last',
+      ),
       flag('--exit-code', 'With --dry-run, exit with code 3 if there are changes'),
       flag(
         '--wait <prefix>',

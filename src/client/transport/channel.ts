@@ -1,6 +1,7 @@
 import { abortable, type CancelSignal } from '../../base/async/cancel-signal.js'
 import { isStaleAuth } from '../../base/errors/error-kinds.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
+import { importMark } from '../../base/import-mark.js'
 import { systemRandom } from '../../base/random.js'
 import { reasonHeader } from '../../base/reason.js'
 import { backoffMs } from '../../base/time/backoff.js'
@@ -302,10 +303,21 @@ async function logIn(
   }
 }
 
-/** Returns a link whose requests carry the reason, if there is one. */
-export function withReason(link: Link, reason: string | undefined): Link {
-  if (!reason) return link
-  return { ...link, metadata: { ...link.metadata, [reasonHeader]: encodeURIComponent(reason) } }
+/** Returns a link whose requests carry what is to be recorded with their revision. */
+export function withOrigin(
+  link: Link,
+  {
+    reason,
+    isImport,
+  }: { readonly reason?: string | undefined; readonly isImport?: boolean | undefined },
+): Link {
+  if (!reason && !isImport) return link
+  const metadata = {
+    ...link.metadata,
+    ...(reason && { [reasonHeader]: encodeURIComponent(reason) }),
+    ...(isImport && { [importMark.header]: importMark.value }),
+  }
+  return { ...link, metadata }
 }
 
 /** Returns a function that sends `request` on the link. */

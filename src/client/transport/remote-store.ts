@@ -41,7 +41,7 @@ import {
   callOn,
   hadNoEffect,
   type Link,
-  withReason,
+  withOrigin,
 } from './channel.js'
 import { KeepAliveStream } from './keep-alive-stream.js'
 import { responseOf, type StartCall } from './open-call.js'
@@ -141,7 +141,10 @@ export class RemoteStore implements StoreCalls, Rpc {
     return this.call(KvService.deleteRange, request, options)
   }
 
-  txn(request: Partial<TxnRequest>, options?: CallOptions): Promise<TxnResponse> {
+  txn(
+    request: Partial<TxnRequest>,
+    options?: CallOptions & Pick<RpcOptions, 'isImport'>,
+  ): Promise<TxnResponse> {
     const asRead = onlyReads(request) && { repeatable: true, isRead: true }
     return this.call(KvService.txn, request, { ...options, ...asRead })
   }
@@ -265,7 +268,12 @@ export class RemoteStore implements StoreCalls, Rpc {
         this.#keepAlives.follow(link)
         beforeSend?.(link)
         const reason = options.reason ?? this.defaultReason
-        return callOn(withReason(link, reason), method.path, request, options)
+        return callOn(
+          withOrigin(link, { reason, isImport: options.isImport }),
+          method.path,
+          request,
+          options,
+        )
       },
     }
     return method.response.decode(await this.#send(attempt, init, options, errorOfAbort))

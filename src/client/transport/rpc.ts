@@ -13,6 +13,8 @@ export interface RpcOptions {
   readonly signal?: CancelSignal | undefined
   /** Recorded with the revision that the request creates. */
   readonly reason?: string | undefined
+  /** Records that revision as an import. */
+  readonly isImport?: boolean | undefined
   /** The request is idempotent, so it can be retried if the response is lost. */
   readonly repeatable?: boolean
   /** A repeatable request that changes nothing, so it can also leave a frozen member early. */

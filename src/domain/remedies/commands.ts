@@ -64,6 +64,11 @@ export const commandRemedies = {
     commands: () => ['--force'],
     text: ([force]) => `check the prefix and the file, or add ${force} to prune anyway`,
   }),
+  'replace-edits': destructive({
+    commands: () => ['--keep-edits'],
+    text: ([keep]) =>
+      `to keep an edit, make the file match it; to replace the edits, import once without ${keep}`,
+  }),
   'force-undo': destructive({
     commands: () => ['--force'],
     text: ([force]) => `add ${force} to overwrite the later changes`,

@@ -15,7 +15,8 @@ import type { BoltBucket, BoltRow } from './bolt-writer.js'
  * - Any other key is the first revision in its value: a zlib stream of metastore.v1.RevisionInfo
  *   messages in revision order, each preceded by its length in 4 bytes.
  *
- * A negative time is an uncertain one, negated. Format 1 has none.
+ * A negative time is an uncertain one, negated. Format 1 has none. An import is a CLIENT revision
+ * with `is_import`, because earlier releases reject a kind that they do not know.
  */
 const bucketName = 'metastoreRevisionInfo'
 const numberBytes = 8
@@ -27,6 +28,7 @@ const fullRowBytes = 64 * 1024
 const maxRowBytes = 64 * 1024 * 1024
 const recordedKinds = new Set<number>(Object.values(RevisionKind))
 recordedKinds.delete(RevisionKind.UNKNOWN)
+recordedKinds.delete(RevisionKind.IMPORT)
 
 interface Revisions {
   readonly revision: number
@@ -72,7 +74,11 @@ async function* groups(
   for await (const infos of chunks) {
     for (const info of infos) {
       group ??= { firstRevision: info.revision, parts: [], count: 0, bytes: 0 }
-      const encoded = RevisionInfo.encode(info)
+      const encoded = RevisionInfo.encode(
+        info.kind === RevisionKind.IMPORT
+          ? { ...info, kind: RevisionKind.CLIENT, isImport: true }
+          : info,
+      )
       const length = Buffer.allocUnsafe(lengthBytes)
       length.writeUInt32BE(encoded.length)
       group.parts.push(length, encoded)
@@ -160,7 +166,7 @@ function decodeRow({ value }: BoltRow, after: number, header: Header): RevisionI
       const info = RevisionInfo.decode(bytes.subarray(start, at))
       requireValid(info, previous, header)
       previous = info.revision
-      infos.push(info)
+      infos.push(info.isImport ? { ...info, kind: RevisionKind.IMPORT, isImport: undefined } : info)
     }
   } catch (error) {
     throw damaged(`after revision ${previous}: ${messageOf(error)}`, error)

@@ -18,6 +18,7 @@ import {
   type RollbackResponse,
 } from '../../wire/index.js'
 import { permissionsForRange, type UncertainTime } from '../mvcc/index.js'
+import { importKindVersion } from '../mvcc/release.js'
 import type { TimeResolver } from '../stamps.js'
 import type { CallerOptions, StoreHistory } from '../store.js'
 import { HistoryList, type RevisionSpan, resuming } from './history-list.js'
@@ -76,13 +77,13 @@ export class HistoryService implements StoreHistory {
   }
 
   async info(init: Partial<KeyInfoRequest>, options: CallerOptions): Promise<KeyInfoResponse> {
-    const { keys } = KeyInfoRequest.create(init)
+    const { keys, withDeletions } = KeyInfoRequest.create(init)
     if (keys.length > maxInfoKeys) {
       const message = `too many keys: ${keys.length}, but the limit is ${maxInfoKeys}`
       throw new MetastoreError('request-too-large', message)
     }
     for (const key of keys) checkKey(key)
-    const { state, node, headers, reads } = this.#parts
+    const { state, node, headers, reads, versions } = this.#parts
     const { caller } = options
     await node.readIndex(options)
     state.keyValues.auth.require(caller, 'user')
@@ -92,9 +93,21 @@ export class HistoryService implements StoreHistory {
       if (infos.length % keysPerTurn === 0) await pause()
       const request = RangeRequest.create({ key, keysOnly: true })
       const [live] = (await state.readsOf(caller).range(request)).keyValues
-      infos.push(live ? this.#infoOf(live.modRevision, key, caller) : RevisionInfo.create())
+      const revision = live?.modRevision ?? (withDeletions ? this.#lastChange(key) : 0)
+      infos.push(revision > 0 ? this.#infoOf(revision, key, caller) : RevisionInfo.create())
     }
-    return KeyInfoResponse.create({ header: headers.now(), infos })
+    // The next write starts the marking, if none has.
+    const importsSince = versions.canRequire(importKindVersion)
+      ? (state.keyValues.importsSince ?? state.revision + 1)
+      : undefined
+    return KeyInfoResponse.create({ header: headers.now(), infos, importsSince })
+  }
+
+  /** 0 if it has been compacted, however far this member's sweep is. */
+  #lastChange(key: Buffer): number {
+    const { keyValues } = this.#parts.state
+    const revision = keyValues.lastChange(key, keyValues.revision)
+    return revision >= keyValues.compactedRevision ? revision : 0
   }
 
   async resolve(

@@ -1,3 +1,4 @@
+import { isOlder } from '../../base/version.js'
 import {
   type Alarm,
   KeyValue,
@@ -131,6 +132,7 @@ interface Tables {
   readonly rules: readonly Rule[]
   readonly isReserved: boolean
   readonly infoSizes: TableSizes
+  readonly importsSince: number | undefined
   readonly uncertain: UncertainTimes
 }
 
@@ -141,7 +143,7 @@ interface Tables {
 export function captureContents(
   reader: CommittedReader,
   { appliedIndex, appliedTerm, revision, compactedRevision }: Meta,
-  { leaseCount, leaseUserBytes, alarms, auth, rules, isReserved, infoSizes, uncertain }: Tables,
+  { leaseCount, leaseUserBytes, alarms, auth, rules, isReserved, infoSizes, ...marks }: Tables,
   pause: Pause,
 ): CapturedContents {
   const { index } = reader
@@ -182,7 +184,7 @@ export function captureContents(
       await allChanges.verify(tally, pause)
     },
     liveChanges: () => liveChanges(index, view, revision),
-    revisionInfos: () => readAllInfo(view, infoSizes, uncertain, pause),
+    revisionInfos: () => readAllInfo(view, infoSizes, marks, pause),
     applyState: () =>
       encodeApplyState(view, { [leasePrefix]: leaseCount, [alarmPrefix]: alarms.length }, pause),
     close: () => reader.close(),
@@ -319,7 +321,10 @@ async function* restoredRows(
     stageRule(stage, { ...rule, changedRevision: Math.min(rule.changedRevision, revision) })
   }
   const needs = needsOf(contents, hasLeaseUsers)
-  if (needs !== undefined) stage.set(requiredVersionRow, Buffer.from(needs.version))
+  const version = [needs?.version, infos.requiredVersion].reduce((newest, each) =>
+    newest === undefined || (each !== undefined && isOlder(newest, each)) ? each : newest,
+  )
+  if (version !== undefined) stage.set(requiredVersionRow, Buffer.from(version))
   const meta = { appliedIndex: index, appliedTerm: term, revision, compactedRevision }
   stage.set(metaRow, encodeMeta(meta, needs?.rowFormat ?? infos.rowFormat))
   yield takeBatch()

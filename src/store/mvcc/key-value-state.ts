@@ -403,6 +403,11 @@ export class KeyValueState implements KeyHistory, SweepTarget {
     return this.#infos.get(revision, key, this.#index, this.#committed)
   }
 
+  /** See {@link InfoTable.importsSince}. */
+  get importsSince(): number | undefined {
+    return this.#infos.importsSince
+  }
+
   get revisionTimes(): RevisionTimes {
     return this.#infos.revisionTimes(this.#committed)
   }
@@ -471,8 +476,9 @@ export class KeyValueState implements KeyHistory, SweepTarget {
   /** Captures the current state for a backup. The caller must close the result. */
   capture(pause: Pause): CapturedContents {
     const { isReserved } = this.#reservation
-    const { tableSizes: infoSizes, uncertain } = this.#infos
-    const tables = { ...this.#committedTables, auth: this.auth, isReserved, infoSizes, uncertain }
+    const { tableSizes: infoSizes, uncertain, importsSince } = this.#infos
+    const infos = { infoSizes, uncertain, importsSince }
+    const tables = { ...this.#committedTables, auth: this.auth, isReserved, ...infos }
     return captureContents(this.#reader(), this.#committed, tables, pause)
   }
 

@@ -58,6 +58,9 @@ export const exactFormatsVersion = '0.12.0'
 /** The first version that has prefix owners and token logins. */
 export const ownersVersion = '0.12.0'
 
+/** The first version that records which revisions are imports. */
+export const importKindVersion = '0.12.0'
+
 /** The locally applied cluster version, such as 3.7.0. Undefined until it is set. */
 export function clusterVersion(engine: Pick<Engine, 'get'>): string | undefined {
   return engine.get(clusterVersionRow)?.toString()

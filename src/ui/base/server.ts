@@ -1,5 +1,6 @@
 import { type ErrorFields, knownFields } from '../../base/errors/error-fields.js'
 import { fieldsInOldText } from '../../base/errors/old-texts.js'
+import { importMark } from '../../base/import-mark.js'
 import { bytesOf, textOf } from './bytes.js'
 import { type Reply, send } from './connection.js'
 import { inPlainWords } from './plain-words.js'
@@ -79,6 +80,7 @@ export class Server {
   readonly user: string | undefined
   readonly #end: AbortSignal
   #reason = ''
+  #isImport = false
 
   /** `end` cancels all requests, so that none is sent with the next user's token. */
   constructor(user: string | undefined, end: AbortSignal) {
@@ -90,6 +92,13 @@ export class Server {
   withReason(reason: string): Server {
     const server = new Server(this.user, this.#end)
     server.#reason = reason
+    return server
+  }
+
+  /** Returns a client whose writes are recorded as imports, with the same reason. */
+  asImport(): Server {
+    const server = this.withReason(this.#reason)
+    server.#isImport = true
     return server
   }
 
@@ -179,6 +188,7 @@ export class Server {
     const headers: Record<string, string> = {}
     if (token !== null) headers.authorization = token
     if (this.#reason !== '') headers['grpc-metadata-metastore-reason'] = encodeReason(this.#reason)
+    if (this.#isImport) headers[`grpc-metadata-${importMark.header}`] = importMark.value
     return send(path, { ...options, headers }, [this.#end, signal])
   }
 }

@@ -8,6 +8,7 @@ const causes: Readonly<Record<string, string>> = {
   LEASE_REVOKE: 'lease revoked',
   ROLLBACK: 'rollback',
   INTERNAL: 'server',
+  IMPORT: 'import',
 }
 
 /** A revision's time, author, address and reason, as items of a wrapping row. */

@@ -46,8 +46,9 @@ interface RulesResponse {
 
 /** @param signal Cancels only reads, so that the outcome of a write is known. */
 export function transferStoreOf(server: Server, signal?: AbortSignal): TransferStore {
-  const write = async (path: string, request: object) => {
-    const { succeeded, header } = await server.call<TxnResponse>(path, request)
+  const write = async (path: string, request: object, isImport = false) => {
+    const writer = isImport ? server.asImport() : server
+    const { succeeded, header } = await writer.call<TxnResponse>(path, request)
     return succeeded ? Number(header.revision) : undefined
   }
   return {
@@ -65,14 +66,22 @@ export function transferStoreOf(server: Server, signal?: AbortSignal): TransferS
       const path = 'metastore/rules/schema'
       return (await server.call<SchemaResponse>(path, request, signal)).schema.files
     },
-    transact: (changes, guards) =>
-      write('kv/txn', { compare: guards.map(compareOf), success: changes.map(operationOf) }),
+    transact: (changes, guards, options) =>
+      write(
+        'kv/txn',
+        { compare: guards.map(compareOf), success: changes.map(operationOf) },
+        options?.isImport,
+      ),
     import: (changes, guards, options) =>
-      write('metastore/keys/import', {
-        changes: changes.map(keyChangeOf),
-        guards: guards.map(compareOf),
-        is_undo: options?.isUndo,
-      }),
+      write(
+        'metastore/keys/import',
+        {
+          changes: changes.map(keyChangeOf),
+          guards: guards.map(compareOf),
+          is_undo: options?.isUndo,
+        },
+        options?.isImport,
+      ),
     kindOf,
   }
 }

@@ -185,6 +185,7 @@ export const keyInfoRequestFields: MessageFields<KeyInfoRequest> = {
   codec: KeyInfoRequest,
   fields: {
     keys: { type: 'bytes', isList: true },
+    withDeletions: { type: 'bool', oneof: 'withDeletions' },
   },
 }
 

@@ -32,7 +32,12 @@ test('import and rollback', async () => {
     ),
   ).toEqual([
     { ...imported, dryRun: true, changes: [{ after: x }, { after: y }] },
-    { ...imported, revision: 3 },
+    {
+      ...imported,
+      revision: 3,
+      changes: [{ after: x }, { after: y }],
+      undo: [expect.stringMatching(/^metastore undo 3\b/)],
+    },
     { ...undone, dryRun: true, skipped: [{ key: 'seed/leased' }] },
     { ...undone, revision: 4, skipped: [] },
     { ...none, targetRevision: 1, skipped: [], changes: [] },

@@ -10,16 +10,16 @@ import {
 import { describeKey } from '../../output/diff-printing.js'
 
 /**
- * Applies a plan and returns the last revision.
+ * Applies a plan and returns its revisions, oldest first.
  * @throws an error that says how much was applied
  */
 export async function applyImport(
   store: ImportStore,
   plan: ImportPlan,
   options: ApplyOptions & { readonly reason?: string | undefined },
-): Promise<number> {
+): Promise<readonly number[]> {
   const result = await applyPlan(transferStoreOf(store, options.reason), plan, options)
-  if (result.isComplete) return result.revision
+  if (result.isComplete) return result.revisions
   const { error, applied, inDoubt } = result
   // Each batch must leave valid settings, so the same one would be rejected again.
   const advice = hasCode(error, 'schema-violation')

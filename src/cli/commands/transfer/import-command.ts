@@ -10,6 +10,7 @@ import { documentsOf } from '../../../schema/compiled-documents.js'
 import type { ReadingOptions } from '../../../schema/reread-values.js'
 import { schemaProblems } from '../../../schema/schema-check.js'
 import {
+  applyPlan,
   concernsImport,
   defaultTransactionLimits,
   type FileEntry,
@@ -24,6 +25,7 @@ import {
   isImportFormat,
   planImport,
   plannedKeys,
+  planRewrite,
   pruningPrefix,
   readAtomicity,
   readCurrent,
@@ -35,13 +37,6 @@ import {
   withSchemaTypes,
 } from '../../../transfer/index.js'
 import { emptyLevelProblem } from '../../../transfer/keys/prefix-rule.js'
-import {
-  ChangeCount,
-  describeSkipped,
-  printDiff,
-  printJsonWithChanges,
-} from '../../output/diff-printing.js'
-import { keyField } from '../../output/key-output.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
 import { SecretScreen } from '../../output/secret-screen.js'
@@ -52,6 +47,14 @@ import { stopSignal, withStore } from '../shared/client-flags.js'
 import { findMismatch } from '../shared/stored-schemas.js'
 import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
+import { EditFinder } from './import-edits.js'
+import {
+  type ImportReport,
+  keptEditsProblem,
+  printJsonReport,
+  printReport,
+  undoCommands,
+} from './import-report.js'
 import { ImportWait } from './import-wait.js'
 
 const formats = Object.keys(formatNames).join('|')
@@ -202,14 +205,19 @@ class ImportRun {
     for (const warning of warnings) this.#warn(`warning: ${warning}`)
     const atomicLimits = await this.#atomicLimits(transfer, plan, prefix)
     await this.#wait?.check(store, file, plan)
-    if (this.#flags['dry-run']) {
-      await this.#print(plan, undefined)
-      return changes.length > 0 && this.#flags['exit-code'] ? driftExitCode : 0
+    const dryRun = this.#flags['dry-run']
+    const finder = await this.#editFinder(store)
+    const replaced = await finder?.replacedBy(plan)
+    const planned = { plan, replaced, dryRun, revisions: [], undo: [] }
+    if (dryRun) await this.#print(planned)
+    if (this.#flags['keep-edits'] && replaced?.edits.length) {
+      throw new ImportError(keptEditsProblem(replaced.edits, this.#secrets, dryRun))
     }
+    if (dryRun) return changes.length > 0 && this.#flags['exit-code'] ? driftExitCode : 0
     const signal = stopSignal(this.#process)
-    let written: number | undefined
+    let revisions: readonly number[] = []
     if (changes.length > 0) {
-      written = await applyImport(store, plan, {
+      revisions = await applyImport(store, plan, {
         limits,
         atomicLimits,
         pruned: prune && prefix !== undefined ? { prefix, revision } : undefined,
@@ -218,18 +226,67 @@ class ImportRun {
         signal,
         onProgress: (done) => this.progress.show(`importing: ${done} of ${changes.length} changes`),
       })
-      if (schema) await validateWritten(schema, store, plan, prefix ?? '', written, this.#reading)
     }
-    // JSON is one document, so it comes after the wait.
-    if (!this.#wait || !this.#flags.json) await this.#print(plan, written)
-    if (!this.#wait) return 0
+    const written = revisions.at(-1)
+    if (schema && written !== undefined) {
+      await validateWritten(schema, store, plan, prefix ?? '', written, this.#reading)
+    }
+    // etcd has no undo.
+    const canUndo = written !== undefined && (finder ?? (await transfer.readAtomicLimits()))
+    const undo = canUndo ? undoCommands(revisions, file.prefix, this.#flags.endpoints[0]) : []
+    const report = { ...planned, revisions, undo }
+    const { json } = this.#flags
+    // JSON is one document, so it comes last.
+    if (!json) await this.#print(report)
     this.progress.clear()
-    const waited = await this.#wait.run(store, { file, plan, readAt: revision, written }, signal)
-    if (this.#flags.json) await this.#print(plan, written, waited.json)
-    else for (const line of waited.lines) printLine(this.#process.stdout, line)
-    await drained(this.#process.stdout)
-    for (const problem of waited.problems) this.#warn(problem)
-    return waited.exitCode
+    const waited = await this.#wait?.run(store, { file, plan, readAt: revision, written }, signal)
+    const adopted =
+      finder && this.#flags['keep-edits'] ? await this.#adopt(store, finder, plan, signal) : 0
+    const { stdout } = this.#process
+    if (json) await this.#print(report, { ...(adopted > 0 && { adopted }), wait: waited?.json })
+    else {
+      for (const line of waited?.lines ?? []) printLine(stdout, line)
+      if (adopted > 0)
+        printLine(stdout, `Adopted ${counted(adopted, 'edit')} that the file matches`)
+    }
+    await drained(stdout)
+    for (const problem of waited?.problems ?? []) this.#warn(problem)
+    return waited?.exitCode ?? 0
+  }
+
+  async #editFinder(store: RemoteStore): Promise<EditFinder | undefined> {
+    const finder = await EditFinder.open(store, this.#limits.maxBytes)
+    if (finder !== undefined || !this.#flags['keep-edits']) return finder
+    throw new Error(
+      '--keep-edits needs metastore 0.12.0 or later on every member; nothing was imported',
+    )
+  }
+
+  /**
+   * Writes the edits that the file matches again, so that its next change of them is not rejected.
+   * That takes a revision of its own after the wait, so that neither the wait nor an undo sees it.
+   * Returns their number. The import has succeeded, so a failure is only a warning.
+   */
+  async #adopt(
+    store: RemoteStore,
+    finder: EditFinder,
+    imported: ImportPlan,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const limits = this.#limits
+    try {
+      const plan = planRewrite(await finder.adoptedBy(imported), limits)
+      const transfer = transferStoreOf(store, this.#reason)
+      const atomicity = await readAtomicity(transfer, plan, undefined)
+      const atomicLimits = atomicity.isAtomic ? atomicity.atomicLimits : undefined
+      const options = { limits, atomicLimits, signal, onProgress: () => {} }
+      const outcome = await applyPlan(transfer, plan, options)
+      if (!outcome.isComplete) throw outcome.error
+      return plan.changes.length
+    } catch (error) {
+      this.#warn(`warning: cannot adopt the edits that the file matches: ${messageOf(error)}`)
+      return 0
+    }
   }
 
   /** Returns the limits of `Keys.Import` if the plan needs it and fits. */
@@ -259,42 +316,11 @@ class ImportRun {
     return undefined
   }
 
-  async #print(plan: ImportPlan, written: number | undefined, wait?: object): Promise<void> {
-    const { stdout } = this.#process
-    const { changes } = plan
-    const dryRun = this.#flags['dry-run']
+  #print(report: ImportReport, more: object = {}): Promise<void> {
     this.progress.clear()
-    const count = new ChangeCount().add(changes)
-    if (this.#flags.json) {
-      const skipped = plan.skipped.map(keyField)
-      const result = {
-        ...count.toJSON(),
-        unchanged: plan.unchanged,
-        dryRun,
-        revision: written,
-        ...(skipped.length > 0 && { skipped }),
-        wait,
-      }
-      // Only a dry run shows values, as in the text form: they may be secrets.
-      if (dryRun) return printJsonWithChanges(result, changes, this.#secrets, this.#process)
-      printLine(stdout, JSON.stringify(result))
-      return drained(stdout)
-    }
-    let summary = `${count}, ${plan.unchanged} unchanged`
-    if (dryRun) {
-      await printDiff(
-        changes.map((change) => this.#secrets.mask(change)),
-        this.#process,
-      )
-      for (const key of plan.skipped) {
-        printLine(stdout, describeSkipped(key))
-        await drained(stdout)
-      }
-      this.#secrets.printHint()
-      summary += ' (dry run: nothing was written)'
-    } else if (written !== undefined) summary += ` (revision ${written})`
-    printLine(stdout, summary)
-    await drained(stdout)
+    return this.#flags.json
+      ? printJsonReport(report, more, this.#secrets, this.#process)
+      : printReport(report, this.#secrets, this.#process)
   }
 
   #positive(name: 'document' | 'max-txn-ops' | 'max-request-bytes', fallback: number): number {

@@ -91,13 +91,14 @@ test('previews, then applies one transaction that detaches leases and keeps unch
   await put('a/old', '1')
   await put('b', '1')
   const file = 'same=1\nleased=2\nnew=3'
-  expect((await run('import - --prefix a/ --prune --dry-run', file)).out).toBe(
+  const preview = await run('import - --prefix a/ --prune --dry-run', file)
+  expect(preview.out.replace(/^! .* was edited .*\n/gm, '')).toBe(
     '~ a/leased = "1" -> "2" (leased)\n+ a/new = "3"\n- a/old = "1"\n' +
       '1 added, 1 changed, 1 deleted, 1 unchanged (dry run: nothing was written)\n',
   )
   expect(await run('import - --prefix a/ --prune', file)).toEqual({
     code: 0,
-    out: '1 added, 1 changed, 1 deleted, 1 unchanged (revision 6)\n',
+    out: expect.stringContaining('\n1 added, 1 changed, 1 deleted, 1 unchanged (revision 6)\n'),
     err: '',
   })
   expect(await stored()).toMatchObject([
@@ -165,7 +166,7 @@ test('applies a large import in one revision, and keeps the limit of a transacti
   const file = Array.from({ length: 10_000 }, (_, n) => `K${n}=${'x'.repeat(n && 128)}`).join('\n')
   expect(await run('import - --format env --prefix a/ --prune', file)).toEqual({
     code: 0,
-    out: '9999 added, 1 changed, 1 deleted, 0 unchanged (revision 4)\n',
+    out: expect.stringContaining('\n9999 added, 1 changed, 1 deleted, 0 unchanged (revision 4)\n'),
     err: '',
   })
   const entries = await stored()
@@ -323,7 +324,7 @@ test('pruning, the drift check and a schema leave a lock alone', async () => {
   await put('a/old', '')
   expect(await load('--prune')).toEqual({
     code: 0,
-    out: '1 added, 0 changed, 1 deleted, 0 unchanged (revision 4)\n',
+    out: expect.stringContaining('\n1 added, 0 changed, 1 deleted, 0 unchanged (revision 4)\n'),
     err: expect.stringContaining('skipped 1 leased key\n'),
   })
   expect(await load('--prune --dry-run --exit-code')).toMatchObject({
