@@ -18,7 +18,10 @@ const maxBytes = 16 * 1024 * 1024
 
 /** Revisions that a feed could not deliver. */
 export interface HistoryGap {
-  /** `restored`: the cluster went back to an earlier state, so changes that were delivered may be undone. */
+  /**
+   * `restored` means that delivered changes may be undone. A restore that discards the history is
+   * reported as `compacted`.
+   */
   readonly cause: 'compacted' | 'restored'
   /** The feed was complete up to this revision. */
   readonly after: number
@@ -229,7 +232,7 @@ export class HistoryFeed {
       await this.#resolveUntil(source)
       // The loop is waiting for a response, which a watch that starts in the future does not get.
       if (this.#isFinished) return source.abort(new MetastoreError('request-canceled'))
-      if (current > (this.#position ?? 0)) watch.requestProgress()
+      if (current > (this.#position ?? 0) && !watch.hasWaiting) watch.requestProgress()
       const isEnding = current >= this.#until && !watch.hasWaiting
       await pause(
         this.#options.connection.clock,
@@ -331,5 +334,5 @@ export class HistoryFeed {
 export function describeGap({ cause, after, next }: HistoryGap): string {
   return cause === 'restored'
     ? `the cluster was restored to an earlier state: changes up to revision ${after} may be undone, and those before revision ${next} may be missing`
-    : `the history before revision ${next} has been compacted: any changes after revision ${after} and before that one are missing`
+    : `the history before revision ${next} has been compacted or lost in a restore: changes between revision ${after} and that one may be missing`
 }

@@ -41,7 +41,12 @@ export async function follow(
     },
     request,
     hasSince: flags.since !== undefined,
-    onStart: (revision) => report(`following the changes after revision ${revision}`),
+    onStart: (revision) => {
+      report(`following the changes after revision ${revision}`)
+      if (flags.since === undefined && hasPassedUntil(request, revision)) {
+        report('warning: --until has already passed; add --since for earlier changes')
+      }
+    },
     onOutage: (error) => report(`warning: ${error.message}; still trying`),
     // A feed that exited here would miss every later change too.
     onGap: (gap) => {
@@ -71,6 +76,12 @@ export async function follow(
   if (stop.aborted) {
     if (feed.position !== undefined && remaining > 0) report(advice())
   } else if (hasGap) throw new Error('the result is incomplete: see the warning above')
+}
+
+function hasPassedUntil({ untilRevision, untilTimeMs }: ListHistoryRequest, revision: number) {
+  return untilTimeMs > 0
+    ? untilTimeMs <= Date.now()
+    : untilRevision > 0 && untilRevision <= revision
 }
 
 function* linesOf(

@@ -146,6 +146,11 @@ test.each([
   expect([code, err]).toEqual([2, `metastore: ${message}\n`])
 })
 
+test('says that --until has passed', async () => {
+  const { code, err } = await follow('a/', ['--until', 1]).result
+  expect([code, err]).toEqual([0, expect.stringContaining('--until has already passed')])
+})
+
 test('warns of compacted revisions, continues, and then fails', async () => {
   const since = await client.put('e/k', '1')
   await client.put('e/k', '2')
