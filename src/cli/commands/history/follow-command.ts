@@ -1,3 +1,4 @@
+import { quote } from '../../../base/encoding/quoting.js'
 import { messageOf } from '../../../base/errors/errors.js'
 import { systemClock } from '../../../base/time/clock.js'
 import {
@@ -42,7 +43,9 @@ export async function follow(
     request,
     hasSince: flags.since !== undefined,
     onStart: (revision) => {
-      report(`following the changes after revision ${revision}`)
+      // A folder that does not exist yet is taken for a key, unless its name ends with a slash.
+      const scope = request.rangeEnd.length > 0 ? '' : ` of the one key ${quote(`${request.key}`)}`
+      report(`following the changes${scope} after revision ${revision}`)
       if (flags.since === undefined && hasPassedUntil(request, revision)) {
         report('warning: --until has already passed; add --since for earlier changes')
       }
