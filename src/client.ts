@@ -66,6 +66,8 @@ export type {
   Transaction,
   TransactionPutOptions,
   TransactOptions,
+  UndoOptions,
+  UndoResult,
   UnreadableValueError,
   WatchOptions,
   WithPrevious,

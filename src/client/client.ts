@@ -69,6 +69,7 @@ import {
 import { type StandardSchema, schemaValues } from './schema.js'
 import { Topics } from './topics/index.js'
 import { type Transaction, type TransactOptions, transact } from './transaction.js'
+import { type UndoOptions, type UndoResult, undo } from './undo.js'
 import {
   andThen,
   byteValues,
@@ -331,6 +332,15 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    */
   rollback(prefix: string, options: RollbackOptions): Promise<RollbackResult> {
     return this.#context.run(() => rollback(this.#context, prefix, options))
+  }
+
+  /**
+   * Returns the keys of one revision to their previous values, in one new revision. Skips keys that
+   * are attached to a lease. Fails with `invalid-revision` if the revision is too large, or changed
+   * topic metadata or keys outside the namespace.
+   */
+  undo(revision: number, options: UndoOptions = {}): Promise<UndoResult> {
+    return this.#context.run(() => undo(this.#context, revision, options))
   }
 
   /**

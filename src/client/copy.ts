@@ -12,7 +12,7 @@ import type { ByteString, StoredEntry } from '../transfer/stored-entry.js'
 import type { TransferStore } from '../transfer/transfer-store.js'
 import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
 import type { KeyDifference } from './history.js'
-import { transferStoreOf } from './stored-entries.js'
+import { type ImportStore, transferStoreOf } from './stored-entries.js'
 import { checkOptions, textBytes } from './values.js'
 import type { ReasonOptions } from './writes.js'
 
@@ -143,25 +143,26 @@ function requestOf(
   }
 }
 
-function storeOf(
-  { calls, connection: { rpc } }: ClientContext<unknown>,
-  { signal, reason }: ReasonOptions,
-): TransferStore {
-  return transferStoreOf(
-    {
-      range: (request) => calls.range(request, { signal }),
-      txn: (request, options) => calls.txn(request, { ...options, signal }),
-      call: (method, request, options) => rpc.call(method, request, { ...options, signal }),
-    },
-    reason,
-  )
+function storeOf(context: ClientContext<unknown>, options: ReasonOptions): TransferStore {
+  return transferStoreOf(importStoreOf(context, options), options.reason)
 }
 
-function keyOf({ keys }: ClientContext<unknown>, stored: ByteString): string {
+export function importStoreOf(
+  { calls, connection: { rpc } }: ClientContext<unknown>,
+  { signal }: ClientCallOptions,
+): ImportStore {
+  return {
+    range: (request) => calls.range(request, { signal }),
+    txn: (request, options) => calls.txn(request, { ...options, signal }),
+    call: (method, request, options) => rpc.call(method, request, { ...options, signal }),
+  }
+}
+
+export function keyOf({ keys }: ClientContext<unknown>, stored: ByteString): string {
   return keys.decode(fromByteString(stored))
 }
 
-function typeOf(before: unknown, after: unknown): KeyDifference<unknown>['type'] {
+export function typeOf(before: unknown, after: unknown): KeyDifference<unknown>['type'] {
   if (before === undefined) return 'added'
   return after === undefined ? 'deleted' : 'changed'
 }

@@ -1,5 +1,6 @@
 import { readCanceledError } from '../base/async/cancel-signal.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
+import { type Bound, type Period, parseBound, periodFault } from '../base/time/period.js'
 import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/time/point-in-time.js'
 import { HistoryService } from '../wire/generated/services.js'
 import { methodRows } from '../wire/methods.js'
@@ -38,16 +39,35 @@ export async function callHistory<Request, Response>(
  * @throws TypeError for a string that does not name one point
  */
 export function parsePoint(
-  { wallTimeMs = Date.now }: ClientConnection,
+  { wallTimeMs = Date.now }: Pick<ClientConnection, 'wallTimeMs'>,
   point: PointInTime,
+  bound?: Bound,
 ): ParsedPoint {
   if (typeof point === 'number') return { revision: point }
   if (typeof point !== 'string') return { timeMs: point.getTime() }
   try {
-    return parsePointInTime(point, wallTimeMs())
+    return bound ? parseBound(bound, point, wallTimeMs()) : parsePointInTime(point, wallTimeMs())
   } catch (error) {
     throw new TypeError((error as RangeError).message)
   }
+}
+
+/** @throws TypeError if the period is reversed, or two strings name an empty one */
+export function parsePeriod(
+  { wallTimeMs = Date.now }: ClientConnection,
+  { since, until }: { readonly [Name in Bound]?: PointInTime | undefined },
+): Period {
+  const nowMs = wallTimeMs()
+  const clock = { wallTimeMs: () => nowMs }
+  const period = {
+    since: since === undefined ? undefined : parsePoint(clock, since, 'since'),
+    until: until === undefined ? undefined : parsePoint(clock, until, 'until'),
+  }
+  const fault = periodFault(period)
+  // A program that polls can have equal revisions or Dates.
+  const isWritten = typeof since === 'string' && period.since && 'timeMs' in period.since
+  if (fault === 'reversed' || (fault && isWritten)) throw new TypeError('until must be after since')
+  return period
 }
 
 /** Only a time needs a request, so reads at a revision keep their order and work with etcd. */

@@ -1,5 +1,6 @@
 import { readCanceledError } from '../base/async/cancel-signal.js'
 import { emptyBuffer } from '../base/encoding/bytes.js'
+import { isOngoing, type Period } from '../base/time/period.js'
 import { isHiddenRecord } from '../domain/keys/client-keys.js'
 import { folderOf, type PrefixUse } from '../transfer/keys/prefix-rule.js'
 import { HistoryService } from '../wire/generated/services.js'
@@ -13,7 +14,13 @@ import {
   type RevisionInfo as WireInfo,
 } from '../wire/index.js'
 import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
-import { callHistory, type PointInTime, parsePoint, revisionOf } from './history-calls.js'
+import {
+  callHistory,
+  type PointInTime,
+  parsePeriod,
+  parsePoint,
+  revisionOf,
+} from './history-calls.js'
 import type { KeyCodec, KeyRange } from './keys.js'
 import { isOneKey } from './one-key.js'
 import { turnIfDue } from './time-slice.js'
@@ -56,7 +63,7 @@ interface ScopeOptions {
 }
 
 export interface HistoryOptions extends ClientCallOptions, MalformedValueOptions {
-  /** Only changes after this point. */
+  /** Only changes after this point. A string that names a day, minute or second includes all of it, here and in `until`. */
   readonly since?: PointInTime | undefined
   /** Only changes at or before this point. */
   readonly until?: PointInTime | undefined
@@ -141,12 +148,9 @@ export function filterOf(
   target: string | { readonly prefix: string },
   options: HistoryOptions,
 ): Partial<ListHistoryRequest> {
-  const boundOf = (point: PointInTime | undefined) => {
-    const parsed = point === undefined ? undefined : parsePoint(context.connection, point)
-    return { revision: 0, timeMs: 0, ...parsed }
-  }
-  const since = boundOf(options.since)
-  const until = boundOf(options.until)
+  const period = parsePeriod(context.connection, options)
+  const since = { revision: 0, timeMs: 0, ...period.since }
+  const until = { revision: 0, timeMs: 0, ...period.until }
   return {
     ...rangeOf(context.keys, target),
     sinceRevision: since.revision,
@@ -244,8 +248,13 @@ export async function diff<Value>(
   const { connection } = context
   const { signal, until } = options
   const findRange = scopeOf(context, prefix, 'read', options)
-  const since = await revisionAt(context, options.since, { signal })
-  let revision = until === undefined ? 0 : await revisionAt(context, until, { signal })
+  const period = parsePeriod(connection, options)
+  const isOpen =
+    typeof until === 'string' && isOngoing(until, (connection.wallTimeMs ?? Date.now)())
+  const resolve = (point: Period['since']) =>
+    point ? revisionOf(connection, point, { signal }) : 0
+  const since = await resolve(period.since)
+  let revision = isOpen ? 0 : await resolve(period.until)
   const range = await findRange([revision, since])
   const changes: KeyDifference<Value>[] = []
   let after: Buffer = emptyBuffer

@@ -67,6 +67,7 @@ export { lacksCredentials } from './transport/error-context.js'
 export type { RemoteStore } from './transport/remote-store.js'
 export { rpcWithProcessRef } from './transport/rpc.js'
 export { type ClientTlsOptions, TlsSource } from './transport/tls-source.js'
+export type { UndoOptions, UndoResult } from './undo.js'
 export type { UnreadableValueError } from './values.js'
 export type {
   DeletePrefixOptions,

@@ -3,10 +3,12 @@
 import { toByteString } from '../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import {
+  type ByteString,
   defaultTransactionLimits,
   planUndo,
   type RevisedKey,
   readTopics,
+  UndoError,
   type UndoPlan,
 } from '../transfer/index.js'
 import { HistoryService } from '../wire/generated/services.js'
@@ -15,7 +17,11 @@ import { callHistory } from './history-calls.js'
 import { entryOf, type ImportStore, transferStoreOf } from './stored-entries.js'
 
 /** @throws UndoError; MetastoreError `unimplemented`, and the errors of `History.Revision` */
-export async function readUndoPlan(store: ImportStore, revision: number): Promise<UndoPlan> {
+export async function readUndoPlan(
+  store: ImportStore,
+  revision: number,
+  namespace: ByteString = '',
+): Promise<UndoPlan> {
   const { changes, hasTopicMetadata } = await callHistory(
     { rpc: store },
     HistoryService.revision,
@@ -32,6 +38,9 @@ export async function readUndoPlan(store: ImportStore, revision: number): Promis
   const transfer = transferStoreOf(store)
   const limits = (await transfer.readAtomicLimits()) ?? defaultTransactionLimits
   const keys = changes.map(revisedKeyOf)
+  if (!keys.every(({ key }) => key.startsWith(namespace))) {
+    throw new UndoError(`revision ${revision} changed keys outside this client's namespace`)
+  }
   const hasTopic = await readTopics(
     transfer,
     keys.map(({ before }) => before),

@@ -145,6 +145,7 @@ export {
 } from './records/record-files.js'
 export { RecordReader, type RecordTip } from './records/record-reader.js'
 export {
+  chooseTimeline,
   lastRestorable,
   type Plan,
   type Point,

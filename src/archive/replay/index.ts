@@ -1,4 +1,5 @@
 export { endNotice, rejectFutureTime, timeAfterEnd } from './archive-end.js'
+export { ArchivedHistory } from './archived-history.js'
 export { estimatePeakBytes } from './log-growth.js'
 export { lastMomentOf } from './moment.js'
 export { type Replayed, replayArchive, replayPlan } from './replay.js'

@@ -32,6 +32,8 @@ export interface ReplayOptions {
     | undefined
   /** Called with the state of the base, before any entry is applied. */
   readonly onLoaded?: ((state: KeyValueState, snapshot: EtcdSnapshot) => Promise<void>) | undefined
+  /** Called with all earlier entries committed, while their history is still there. */
+  readonly beforeCompaction?: ((state: KeyValueState) => Promise<void>) | undefined
   /** Called with the number of log entries read so far. The replay may end before `total`. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined
   /** Called for each recorded hash that matches, even if the replay fails later. */
@@ -131,6 +133,7 @@ async function replayFrom(
     workspace,
     plan,
     onLoaded,
+    beforeCompaction,
     onProgress,
     onHashMatched,
     signal,
@@ -140,6 +143,7 @@ async function replayFrom(
   const snapshot = await EtcdSnapshot.open(file)
   const replayer = await Replayer.load(workspace.engine, snapshot, base, applyState, onHashMatched)
   const { state, expectations } = replayer
+  replayer.beforeCompaction = beforeCompaction
   await onLoaded?.(state, snapshot)
   const first = base.position.index
   for (const { position, hashes } of plan.timeline.periods.flatMap(({ bases }) => bases)) {

@@ -25,6 +25,7 @@ export function commandOf({ data }: ArchivedEntry): Command | undefined {
 export class Replayer {
   readonly state: KeyValueState
   readonly expectations: Expectations
+  beforeCompaction: ((state: KeyValueState) => Promise<void>) | undefined
   readonly #engine: Engine
   readonly #sweeper: Sweeper
   /** The last index of the last segment whose records were added to {@link expectations}. */
@@ -79,6 +80,10 @@ export class Replayer {
       const command = commandOf(entry)
       const isTrial = command !== undefined && isBeyond?.(command) === true
       if (isTrial) await this.#settle()
+      if (command?.compaction !== undefined && this.beforeCompaction !== undefined) {
+        await this.#settle()
+        await this.beforeCompaction(state)
+      }
       const bytesBefore = state.rowBytes
       const applied = state.apply(index, term, command, false)
       const outcome = isPromise(applied) ? await applied : applied

@@ -10,6 +10,12 @@ import {
 /** A point in a store's history. A time stands for the last revision at or before it. */
 export type PointInTime = { revision: number } | { timeMs: number }
 
+export interface WrittenPoint {
+  readonly point: PointInTime
+  /** If the text names a whole day, minute or second: its last millisecond. `point` is its first. */
+  readonly lastMs?: number | undefined
+}
+
 export interface TimeZone {
   /** How far local time is ahead of UTC at an instant, in milliseconds. */
   offsetAt(timeMs: number): number
@@ -57,6 +63,11 @@ const systemZone: TimeZone = {
  * RangeError for anything that does not name exactly one point.
  */
 export function parsePointInTime(input: string, nowMs: number, zone = systemZone): PointInTime {
+  return parseWrittenPoint(input, nowMs, zone).point
+}
+
+/** Like {@link parsePointInTime}, and tells how precise the text is. */
+export function parseWrittenPoint(input: string, nowMs: number, zone = systemZone): WrittenPoint {
   const reject: Reject = (problem = forms) => {
     throw new RangeError(`invalid time ${quote(input)}: ${problem}`)
   }
@@ -66,16 +77,38 @@ export function parsePointInTime(input: string, nowMs: number, zone = systemZone
   if (digits !== undefined) {
     const revision = Number(digits.replaceAll(',', ''))
     if (revision === 0) return reject('revisions start at 1')
-    return Number.isSafeInteger(revision) ? { revision } : reject('the revision is too large')
+    return Number.isSafeInteger(revision)
+      ? { point: { revision } }
+      : reject('the revision is too large')
   }
   const [, at, raw] = unixTime.exec(text) ?? []
   const agoMs = durationMs(text, reject)
   let timeMs = Math.round(Number(at ?? raw) * 1000)
   if (timeMs > lastDateMs) return reject('a Unix time is in seconds')
+  let lastMs: number | undefined
   if (agoMs !== undefined) timeMs = nowMs - agoMs
-  else if (Number.isNaN(timeMs)) timeMs = instantOf(readDate(text, reject), nowMs, zone, reject)
+  else if (Number.isNaN(timeMs)) {
+    const written = readDate(text, reject)
+    timeMs = instantOf(written, nowMs, zone, reject)
+    lastMs = lastMsOf(written, timeMs, zone)
+  } else if (!text.includes('.')) lastMs = timeMs + 999
   // The protocol uses 0 for "no time".
-  return timeMs > 0 ? { timeMs } : reject('it must be after 1970-01-01T00:00:00Z')
+  return timeMs > 0
+    ? { point: { timeMs }, lastMs }
+    : reject('it must be after 1970-01-01T00:00:00Z')
+}
+
+function lastMsOf(
+  { time, offset }: WrittenDate,
+  firstMs: number,
+  zone: TimeZone,
+): number | undefined {
+  if (time.unit === 'fraction' || time.second === 60) return undefined
+  if (time.unit !== 'day') return firstMs + (time.unit === 'minute' ? minuteMs : 1000) - 1
+  const lastMs = firstMs + dayMs - 1
+  if (offset !== undefined) return lastMs
+  // A local day is longer or shorter if the clocks change during it.
+  return lastMs + zone.offsetAt(firstMs) - zone.offsetAt(lastMs)
 }
 
 /** Formats a time as RFC 3339 with milliseconds and the offset of `zone`. */

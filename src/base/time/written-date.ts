@@ -27,6 +27,8 @@ export interface WrittenTime {
   readonly minute: number
   readonly second: number
   readonly ms: number
+  /** The smallest unit that was written. An hour, as in `9am`, counts as its first minute. */
+  readonly unit: 'day' | 'minute' | 'second' | 'fraction'
 }
 
 const months =
@@ -138,7 +140,16 @@ function timeOf(match: readonly (string | undefined)[], reject: Reject): Written
     hour = (hour % 12) + (half === 'p' ? 12 : 0)
   }
   const ms = Number(fraction.padEnd(3, '0').slice(0, 3))
-  return { hour, minute: Number(minute), second: Number(second), ms }
+  return { hour, minute: Number(minute), second: Number(second), ms, unit: unitOf(match) }
+}
+
+function unitOf([, hours, , second, fraction]: readonly (
+  | string
+  | undefined
+)[]): WrittenTime['unit'] {
+  if (hours === undefined) return 'day'
+  if (second === undefined) return 'minute'
+  return fraction === undefined ? 'second' : 'fraction'
 }
 
 function minutesOf([, sign, hours, minutes = '0']: RegExpExecArray, reject: Reject): number {

@@ -5,6 +5,7 @@ import { parseGoBoolean } from '../../base/encoding/go-syntax.js'
 import { quote } from '../../base/encoding/quoting.js'
 import { configurationError, messageOf } from '../../base/errors/errors.js'
 import { requireReason } from '../../base/reason.js'
+import { type Bound, type Period, parseBound, periodFault } from '../../base/time/period.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
 import { folderOf, type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
@@ -61,6 +62,19 @@ export function pointOf<Name extends string>(
   name: Name,
 ): PointInTime | undefined {
   return parseFlag(flags[name], name, (text) => parsePointInTime(text, Date.now()))
+}
+
+/** Reads `--since` and `--until`. Equal revisions pass, because a script that polls can have them. */
+export function periodOf({ flags }: WithFlag<Bound>, nowMs = Date.now()): Period {
+  const boundOf = (name: Bound) =>
+    parseFlag(flags[name], name, (text) => parseBound(name, text, nowMs))
+  const period = { since: boundOf('since'), until: boundOf('until') }
+  const fault = periodFault(period)
+  if (fault === 'reversed') throw configurationError('--until: must not be before --since')
+  if (fault === 'empty' && period.since && 'timeMs' in period.since) {
+    throw configurationError('--until: must be after --since, because the period is empty')
+  }
+  return period
 }
 
 export function requiredPointOf<Name extends string>(

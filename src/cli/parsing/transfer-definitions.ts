@@ -1,7 +1,7 @@
+import { backupSourceFlags } from './backup-source.js'
 import {
   allFlag,
   atFlag,
-  backupKeyFlag,
   type CommandDefinition,
   clientFlags,
   dryRunFlag,
@@ -31,9 +31,7 @@ export const transferCommands = [
       ignoredPrefixFlag,
       allFlag,
       atFlag,
-      flag('--from <url>', 'Read a continuous backup, in a directory or S3, instead of a cluster'),
-      flag('--timeline <id>', 'With --from, the timeline to read, as snapshot list prints it'),
-      backupKeyFlag,
+      ...backupSourceFlags,
       withChoices(
         flag(
           '--format <name>',

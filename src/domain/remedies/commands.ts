@@ -33,6 +33,10 @@ export const commandRemedies = {
     commands: () => ['metastore cert browser USER'],
     text: ([issue]) => `move it away and run "${issue}"`,
   }),
+  'history-from-backup': safe<'historyCommand'>({
+    commands: ({ historyCommand }) => [historyCommand],
+    text: ([list]) => `A continuous backup may have the earlier changes: ${list}`,
+  }),
   'put-key-from-backup': destructive<'exportCommand' | 'putCommand'>({
     commands: ({ exportCommand, putCommand }) => [exportCommand, `${putCommand} < old`],
     text: ([read, write]) =>

@@ -12,8 +12,10 @@ import type { StoreContext } from '../context.js'
 import {
   deletionEvent,
   isLeasedChange,
+  isRetained,
   KeySet,
   keysOf,
+  matchesInfo,
   permissionsForRange,
   type RevisionTimes,
 } from '../mvcc/index.js'
@@ -268,26 +270,18 @@ export class HistoryList {
     return { first, revisions, stoppedAt }
   }
 
-  /** A revision of unknown time predates recording, so it counts as older than any time. */
   #matches(info: RevisionInfo): boolean {
-    const { author, sinceTimeMs, untilTimeMs } = this.#request
-    if (author !== '' && info.author !== author) return false
-    if (sinceTimeMs === 0 && untilTimeMs === 0) return true
+    return matchesInfo(this.#request, info, this.#uncertainTimes)
+  }
+
+  readonly #uncertainTimes = (): RevisionTimes['uncertain'] => {
     this.#uncertain ??= this.#parts.proposer.times.resolver().revisionTimes.uncertain
-    const timeMs = this.#uncertain.orderedTime(info.revision, info.timeMs)
-    return (
-      (sinceTimeMs === 0 || timeMs > sinceTimeMs) && (untilTimeMs === 0 || timeMs <= untilTimeMs)
-    )
+    return this.#uncertain
   }
 
   /** A compaction may have happened since the read began. */
-  #isRetained({ type, kv }: Event): boolean {
-    const { keyValues } = this.#parts.state
-    const { compactedRevision } = keyValues
-    if (kv.modRevision >= compactedRevision) return true
-    return (
-      type === EventType.PUT && keyValues.lastChange(kv.key, compactedRevision) === kv.modRevision
-    )
+  #isRetained(event: Event): boolean {
+    return isRetained(this.#parts.state.keyValues, event)
   }
 }
 

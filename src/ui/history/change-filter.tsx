@@ -1,9 +1,10 @@
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
+import { type Bound, parseBound, periodFault } from '../../base/time/period.js'
+import type { PointInTime } from '../../base/time/point-in-time.js'
 import { useLoaded, useSettled, useSurroundings } from '../base/hooks.js'
 import { useQueryParameter } from '../base/route.js'
 import { TextField } from './text-field.js'
-import { parseBound } from './typed-time.js'
 
 interface Fields {
   readonly since: string
@@ -35,16 +36,19 @@ function parseFields(fields: Fields, nowMs: number) {
   const request: Record<string, string | number> = {}
   const problems: string[] = []
   if (fields.author !== '') request.author = fields.author
+  const period: Record<Bound, PointInTime | undefined> = { since: undefined, until: undefined }
   for (const bound of ['since', 'until'] as const) {
     if (fields[bound].trim() === '') continue
     try {
       const point = parseBound(bound, fields[bound], nowMs)
+      period[bound] = point
       if ('revision' in point) request[`${bound}_revision`] = point.revision
       else request[`${bound}_time_ms`] = point.timeMs
     } catch (error) {
       problems.push(`"${bound}" is ignored: ${(error as Error).message}.`)
     }
   }
+  if (periodFault(period)) problems.push('The period is empty: "until" must be after "since".')
   return { request, problems, isActive: Object.keys(request).length > 0 }
 }
 

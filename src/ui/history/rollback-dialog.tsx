@@ -20,7 +20,7 @@ import {
   rollbackWords,
 } from './rollback-text.js'
 import { TextField } from './text-field.js'
-import { parseBound } from './typed-time.js'
+import { parseTarget } from './typed-time.js'
 import { undoAtOnce } from './undo-store.js'
 import { usePreview } from './use-preview.js'
 
@@ -113,7 +113,7 @@ interface Choice {
 async function loadPreview(server: Server, choice: Choice, signal: AbortSignal) {
   const { scope, isAll, nowMs } = choice
   if (choice.point.trim() === '') return undefined
-  const point = parseBound('until', choice.point, nowMs)
+  const point = parseTarget(choice.point, nowMs)
   if (scope.isKey && scope.name === '') throw new Error('enter a key')
   if (scope.name === '' && !isAll) throw new Error('enter a folder, or select All keys')
   return previewRollback(server, scope, point, signal)

@@ -29,6 +29,11 @@ const blocksNotRun = {
     'npm install git+',
   ],
   'docs/guides/configuration.md': ['metastore put edge/nginx.conf', waitingImport],
+  'docs/guides/history.md': [
+    'metastore history shop/ --since',
+    'metastore history shop/prices/',
+    'metastore export shop/prices/',
+  ],
   'docs/guides/rollouts.md': [waitingImport],
 }
 /** The first starts the server for every page below; the second is what CI runs. */

@@ -51,7 +51,10 @@ export function isSamePosition(a: Position, b: Position): boolean {
   return a.index === b.index && areCompatible(a, b)
 }
 
-export function describePosition({ revision, timeMs }: Position): string {
+export function describePosition({
+  revision,
+  timeMs,
+}: Pick<Position, 'revision' | 'timeMs'>): string {
   const time = timeMs === 0 ? '' : ` (${describeTime(timeMs)})`
   return `revision ${revision}${time}`
 }

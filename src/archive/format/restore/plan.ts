@@ -172,7 +172,12 @@ function gapError({ periods }: Timeline, { after, before }: Gap, point: Point): 
   )
 }
 
-function chooseTimeline(catalogue: Catalogue, point: Point, id: string | undefined): Timeline {
+/** @throws unless `id`, or else the point, selects exactly one timeline */
+export function chooseTimeline(
+  catalogue: Catalogue,
+  point: Point,
+  id: string | undefined,
+): Timeline {
   const { timelines, problems } = catalogue
   if (timelines.length === 0) {
     if (problems.length > 0) throw new MetastoreError('data-corrupt', problems.join('; '))

@@ -92,7 +92,7 @@ function certificateNotes({ members, findings = [] }: ClusterStatus): string[] {
 
 function historyNotes({ historySeconds }: ClusterStatus): string[] {
   if (historySeconds === undefined) return []
-  return [`note: ${formatSeconds(historySeconds)} of history is kept (--early-compaction)`]
+  return [`note: ${formatSeconds(historySeconds)} of history since the last compaction`]
 }
 
 function describeExpiry(expiryMs: number): string {

@@ -1,4 +1,4 @@
-// Tells the user of `undo` and `rollback` how to get compacted values from a continuous backup.
+// Tells the user how to get compacted history and values from a continuous backup.
 
 import { excerpt } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
@@ -6,23 +6,44 @@ import type { PointInTime } from '../../../base/time/point-in-time.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { printedCommand, scopeFlags } from '../../output/printed-command.js'
 
-interface Wanted {
+export interface Named {
   /** A prefix or one key. Absent if only the compacted history could tell. */
   readonly name?: string
   readonly isKey?: boolean
+  /** Whether the name was given with `--prefix`. */
+  readonly isPrefix?: boolean
+}
+
+interface Wanted extends Named {
   readonly point: PointInTime
-  readonly endpoints: string | undefined
+  readonly endpoints?: string | undefined
+  /** Omits the steps that write the old values. */
+  readonly onlyReads?: boolean
 }
 
 /** Rethrows the error, with the advice if its code is `compacted`. A backup has a skipped revision only from a history that was given up. */
 export function suggestBackup(error: unknown, wanted: Wanted): never {
   if (!hasCode(error, 'compacted') || error.fields?.skipped) throw error
-  const message = `${error.message}.\n${stepsFor(wanted)}`
+  const steps = wanted.onlyReads ? '' : `\n${stepsFor(wanted)}`
+  const message = `${error.message}.\n${historyAdvice(wanted)}${steps}`
   throw new MetastoreError(error.code, message, { cause: error })
 }
 
-function stepsFor({ name, isKey, point, endpoints }: Wanted): string {
-  const operand = name !== undefined && excerpt(name) === name ? name : isKey ? 'KEY' : 'PREFIX'
+export function historyAdvice(named: Named): string {
+  const scope = named.isKey ? ['--exact'] : named.isPrefix || named.name === '' ? ['--prefix'] : []
+  const flags = [...scope, '--from', 'BACKUP_URL']
+  const historyCommand = printedCommand('history', [operandOf(named)], flags, undefined)
+  return advise('history-from-backup', { historyCommand })
+}
+
+function operandOf({ name, isKey }: Named): string {
+  if (name !== undefined && excerpt(name) === name) return name
+  return isKey ? 'KEY' : 'PREFIX'
+}
+
+function stepsFor(wanted: Wanted): string {
+  const { isKey, point, endpoints } = wanted
+  const operand = operandOf(wanted)
   // A relative time would have moved on by the time that the command is pasted.
   const at = 'timeMs' in point ? new Date(point.timeMs).toISOString() : String(point.revision)
   const read = (...flags: string[]) =>

@@ -6,66 +6,98 @@ import { ListHistoryRequest, type ListHistoryResponse, RevisionInfo } from '../.
 import { KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
-import { countOf, pointOf } from '../../parsing/request-flags.js'
+import { checkBackupSource } from '../../parsing/backup-source.js'
+import { countOf, periodOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { withStore } from '../shared/client-flags.js'
 import { follow } from './follow-command.js'
-import { findGaps } from './history-gaps.js'
+import { findGaps, type Listing } from './history-gaps.js'
 import { describeEvent, describeRevision, jsonOfEvent, jsonOfInfo } from './history-printing.js'
 import { findRange, possibleRanges } from './history-scope.js'
 
 const pageSize = 1000
 
 /** Runs `metastore history`. */
-export function runHistory(command: Subcommand<'history'>, process: CommandProcess): Promise<void> {
+export async function runHistory(
+  command: Subcommand<'history'>,
+  process: CommandProcess,
+): Promise<void> {
   const ranges = possibleRanges(command)
   const filter = filterOf(command)
   if (command.flags.exec !== undefined && !command.flags.follow) {
     throw configurationError('--exec requires --follow')
   }
+  const { sinceRevision: since, untilRevision: until } = filter
+  if (since > 1 && since === until) {
+    const advice = `for revision ${until}, use --since ${until - 1}`
+    printProblem(process.stderr, `warning: the period is empty; ${advice}`)
+  }
   const limit = countOf(command, 'limit') || Number.POSITIVE_INFINITY
-  const isJson = command.flags.json
-  const output = new KeyOutput(process.stdout)
-  const secrets = new SecretScreen(command.flags, process)
+  const print = (pages: AsyncIterable<ListHistoryResponse>) =>
+    printPages(pages, limit, command, process)
+  checkBackupSource(command.flags)
+  if (command.flags.from !== undefined) {
+    if (command.flags.follow) throw configurationError('--follow cannot be combined with --from')
+    const { listFromBackup } = await import('./history-from-backup.js')
+    return listFromBackup(command, filter, process, print)
+  }
   return withStore(command, process, async (store) => {
     const request = ListHistoryRequest.create({ ...filter, ...(await findRange(store, ranges)) })
     if (command.flags.follow) return follow(command, process, store, request)
-    let printed = 0
-    let lastRevision = 0
-    let currentRevision = 0
-    for await (const { header, events, infos } of pagesOf(store, request, limit)) {
-      currentRevision ||= header?.revision ?? 0
-      const infoOf = new Map(infos.map((info) => [info.revision, info]))
-      const listed = events.filter(({ kv }) => !isHiddenRecord(`${kv.key}`, `${request.key}`))
-      for (const event of listed.slice(0, limit - printed)) {
-        const revision = event.kv.modRevision
-        const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
-        if (isJson) output.element({ ...jsonOfEvent(event, secrets), ...jsonOfInfo(info) })
-        else {
-          if (revision !== lastRevision) output.line(describeRevision(info))
-          output.line(`  ${describeEvent(event, secrets)}`)
-        }
-        lastRevision = revision
-        printed++
-      }
-      output.flush()
-      await drained(process.stdout)
-      if (printed >= limit) break
-    }
-    if (isJson) output.endArray()
-    else if (printed === 0) printProblem(process.stderr, 'no matching changes in the history')
-    output.flush()
-    await drained(process.stdout)
-    secrets.printHint()
+    const listing = await print(pagesOf(store, request, limit))
     const gaps = await findGaps(store, request, {
-      revision: currentRevision,
+      ...listing,
       passedOverKey: request.rangeEnd.length > 0 ? ranges[1]?.key : undefined,
-      isEmpty: printed === 0,
-      stoppedAt: printed >= limit ? lastRevision : undefined,
+      scope: {
+        name: command.operands[0] ?? '',
+        isKey: command.flags.exact,
+        isPrefix: command.flags.prefix,
+      },
     })
     for (const gap of gaps) printProblem(process.stderr, `warning: ${gap}`)
   })
+}
+
+async function printPages(
+  pages: AsyncIterable<ListHistoryResponse>,
+  limit: number,
+  command: Subcommand<'history'>,
+  process: CommandProcess,
+): Promise<Pick<Listing, 'revision' | 'isEmpty' | 'stoppedAt'>> {
+  const [name = ''] = command.operands
+  const isJson = command.flags.json
+  const output = new KeyOutput(process.stdout)
+  const secrets = new SecretScreen(command.flags, process)
+  let printed = 0
+  let lastRevision = 0
+  let currentRevision = 0
+  for await (const { header, events, infos } of pages) {
+    currentRevision ||= header?.revision ?? 0
+    const infoOf = new Map(infos.map((info) => [info.revision, info]))
+    const listed = events.filter(({ kv }) => !isHiddenRecord(`${kv.key}`, name))
+    for (const event of listed.slice(0, limit - printed)) {
+      const revision = event.kv.modRevision
+      const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
+      if (isJson) output.element({ ...jsonOfEvent(event, secrets), ...jsonOfInfo(info) })
+      else {
+        if (revision !== lastRevision) output.line(describeRevision(info))
+        output.line(`  ${describeEvent(event, secrets)}`)
+      }
+      lastRevision = revision
+      printed++
+    }
+    output.flush()
+    await drained(process.stdout)
+    if (printed >= limit) break
+  }
+  if (isJson) output.endArray()
+  else if (printed === 0) printProblem(process.stderr, 'no matching changes in the history')
+  output.flush()
+  await drained(process.stdout)
+  secrets.printHint()
+  const stoppedAt = printed >= limit ? lastRevision : undefined
+  return { revision: currentRevision, isEmpty: printed === 0, stoppedAt }
 }
 
 function filterOf(command: Subcommand<'history'>): ListHistoryRequest {
@@ -74,8 +106,9 @@ function filterOf(command: Subcommand<'history'>): ListHistoryRequest {
   if (author === '') throw configurationError('--author: must not be empty')
   const request = ListHistoryRequest.create({ author: author ?? '' })
   if (command.flags['skip-leased']) request.skipLeased = true
+  const period = periodOf(command)
   for (const bound of ['since', 'until'] as const) {
-    const point = pointOf(command, bound)
+    const point = period[bound]
     if (point === undefined) continue
     if ('revision' in point) request[`${bound}Revision`] = point.revision
     else request[`${bound}TimeMs`] = point.timeMs

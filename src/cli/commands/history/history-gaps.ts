@@ -1,21 +1,22 @@
 // Explains why the result of `metastore history` may lack what the user asked for.
 
 import { keyAfter, rangeOf } from '../../../base/encoding/bytes.js'
-import { quote } from '../../../base/encoding/quoting.js'
 import { hasCode, MetastoreError } from '../../../base/errors/errors.js'
 import { findSkipped } from '../../../client/find-skipped.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import type { ListHistoryRequest } from '../../../wire/index.js'
-import { prefixAdvice } from '../../parsing/request-flags.js'
+import { prefixAdvice, revisionOf } from '../../parsing/request-flags.js'
+import { historyAdvice, type Named } from './backup-advice.js'
 import type { Scope } from './diff-scope.js'
-import { hasLiveKeys } from './history-scope.js'
+import { exactAdvice, hasLiveKeys } from './history-scope.js'
 
 export interface Listing {
   /** The store's revision when the listing started. */
   readonly revision: number
   /** The operand, if it could have meant a key and was read as a folder. */
   readonly passedOverKey: Buffer | undefined
+  readonly scope: Named
   readonly isEmpty: boolean
   /** The oldest printed revision, if `--limit` ended the listing. */
   readonly stoppedAt: number | undefined
@@ -34,7 +35,7 @@ export async function findGaps(
   const gaps = await Promise.all([
     futureRevision('since', request.sinceRevision, listing),
     futureRevision('until', request.untilRevision, listing),
-    reversedBounds(request),
+    listing.isEmpty ? reversedBounds(store, request).catch(describe) : undefined,
     unknownPeriod(store, request, listing).catch(describe),
     listing.isEmpty ? missingPrefixFlag(store, request).catch(describe) : undefined,
     listing.passedOverKey && missingExactFlag(store, listing.passedOverKey).catch(describe),
@@ -50,11 +51,15 @@ function futureRevision(flag: string, asked: number, { revision }: Listing): str
   )
 }
 
-function reversedBounds(request: ListHistoryRequest): string | undefined {
-  const { sinceRevision, untilRevision, sinceTimeMs, untilTimeMs } = request
-  const isReversed =
-    (untilRevision > 0 && untilRevision < sinceRevision) ||
-    (untilTimeMs > 0 && untilTimeMs < sinceTimeMs)
+/** Compares a time with a revision, which `periodOf` cannot. */
+async function reversedBounds(
+  store: RemoteStore,
+  { sinceRevision, untilRevision, sinceTimeMs, untilTimeMs }: ListHistoryRequest,
+): Promise<string | undefined> {
+  const timeMs = sinceTimeMs || untilTimeMs
+  if (timeMs === 0 || sinceRevision + untilRevision === 0) return undefined
+  const revision = await revisionOf(store, { timeMs })
+  const isReversed = (untilRevision || revision) < (sinceRevision || revision)
   return isReversed ? '--until is before --since' : undefined
 }
 
@@ -62,9 +67,9 @@ function reversedBounds(request: ListHistoryRequest): string | undefined {
 async function unknownPeriod(
   store: RemoteStore,
   { key, sinceRevision, sinceTimeMs }: ListHistoryRequest,
-  { revision, stoppedAt }: Listing,
+  { revision, stoppedAt, scope }: Listing,
 ): Promise<string | undefined> {
-  const compacted = 'of the compacted changes, only the last put of each surviving key is listed'
+  const compacted = `of the compacted changes, only the last put of each surviving key is listed.\n${historyAdvice(scope)}`
   // Revision 1 is the empty store.
   const oldest = stoppedAt ?? Math.max(sinceRevision, 1) + 1
   try {
@@ -93,8 +98,7 @@ async function missingPrefixFlag(
 }
 
 async function missingExactFlag(store: RemoteStore, key: Buffer): Promise<string | undefined> {
-  if (!(await hasReadableKeys(store, { key }))) return undefined
-  return `${quote(key.toString())} was read as a folder; add --exact for the key of that name`
+  return (await hasReadableKeys(store, { key })) ? exactAdvice(key) : undefined
 }
 
 async function hasReadableKeys(store: RemoteStore, range: Scope['range']): Promise<boolean> {

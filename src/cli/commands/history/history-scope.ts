@@ -1,6 +1,7 @@
 // Selects the keys of `history`: a folder or one key, by the rule of `diff` and `rollback`.
 
-import { fromByteString, prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
+import { rangeOf, toByteString } from '../../../base/encoding/bytes.js'
+import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { folderOf, namesOneKey } from '../../../transfer/keys/prefix-rule.js'
@@ -34,18 +35,22 @@ export async function chooseRange(
   hasKeys: HasKeys,
 ): Promise<Range | undefined> {
   const [folder, key] = ranges
-  if (key === undefined) return folder
+  if (folder === undefined || key === undefined) return folder
   let isKnown = false
   const isKey = await namesOneKey(
     toByteString(key.key),
     ['now', 'ever'] as const,
-    async ({ name, isKey }, when) => {
-      isKnown = await hasKeys(isKey ? { key: fromByteString(name) } : prefixRange(name), when)
+    async ({ isKey }, when) => {
+      isKnown = await hasKeys(isKey ? key : folder, when)
       return isKnown
     },
   )
   if (!isKnown) return undefined
   return isKey ? key : folder
+}
+
+export function exactAdvice(key: Buffer): string {
+  return `${quote(key.toString())} was read as a folder; add --exact for the key of that name`
 }
 
 /** An unknown name is a key, unless the user may read only the folder. */

@@ -1,16 +1,10 @@
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
 import { configurationError, MetastoreError } from '../../../base/errors/errors.js'
-import type { RemoteStore } from '../../../client/index.js'
-import { transferStoreOf } from '../../../client/stored-entries.js'
+import { writeUndo } from '../../../client/undo.js'
 import { readUndoPlan } from '../../../client/undo-reading.js'
 import { isNamedLikeOffsets } from '../../../domain/keys/client-keys.js'
 import { advise } from '../../../domain/remedies/advise.js'
-import {
-  defaultUndoReason,
-  prepareAtomicWrite,
-  type UndoPlan,
-  WriteConflict,
-} from '../../../transfer/index.js'
+import { type UndoPlan, WriteConflict } from '../../../transfer/index.js'
 import { ChangeCount, describeKey } from '../../output/diff-printing.js'
 import { keyField } from '../../output/key-output.js'
 import { printedCommand } from '../../output/printed-command.js'
@@ -24,17 +18,15 @@ import { explainRuleRejection } from '../shared/rule-rejection.js'
 import { suggestBackup } from './backup-advice.js'
 import { Preview } from './preview.js'
 
-/** How often `--force` plans and writes, while other clients keep changing the keys. */
-const maxForcedAttempts = 5
-
 const offsetsWarning =
   'warning: a consumer that has restarted without its offsets may have skipped records; to rewind it, stop it, delete its key and run this command again'
 
 /** Runs `metastore undo`. */
 export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): Promise<void> {
   const { flags } = command
+  const { force } = flags
   const revision = revisionOf(command)
-  const reason = reasonOf(command) || defaultUndoReason(revision)
+  const reason = reasonOf(command)
   const preview = new Preview(command, process)
   const point = { revision: Math.max(1, revision - 1) }
   return withStore(command, process, async (store) => {
@@ -42,7 +34,12 @@ export function runUndo(command: Subcommand<'undo'>, process: CommandProcess): P
     const shown = await readUndoPlan(store, revision)
     if (!(await show(shown, revision, preview))) return
     await getConsent(shown, revision, command, process)
-    const { plan, written } = await write(store, shown, { revision, reason, force: flags.force })
+    const { plan, written } = await writeUndo(store, shown, { revision, reason, force }).catch(
+      (error: unknown) => {
+        if (error instanceof WriteConflict) throw conflictError(error, force)
+        return explainRuleRejection(error)
+      },
+    )
     const outcome = new ChangeCount().add(plan.changes).toJSON()
     if (written === undefined) return preview.finish('Nothing is left to undo', outcome)
     if (plan !== shown) preview.warnOfOutcome(outcome)
@@ -98,32 +95,6 @@ async function getConsent(
     `${excerpt(describeKey(first.key))}${others} changed after revision ${revision}, so nothing ` +
       `was undone; ${advise('force-undo')}`,
   )
-}
-
-interface WriteOptions {
-  readonly revision: number
-  readonly reason: string
-  readonly force: boolean
-}
-
-/** Returns the plan that was applied, and its revision unless it was empty. */
-async function write(
-  store: RemoteStore,
-  shown: UndoPlan,
-  { revision, reason, force }: WriteOptions,
-): Promise<{ plan: UndoPlan; written?: number }> {
-  let plan = shown
-  for (let attempt = 1; plan.changes.length > 0; attempt++) {
-    const apply = await prepareAtomicWrite(transferStoreOf(store, reason), plan.changes)
-    try {
-      return { plan, written: await apply().catch(explainRuleRejection) }
-    } catch (error) {
-      if (!(error instanceof WriteConflict)) throw error
-      if (!force || attempt === maxForcedAttempts) throw conflictError(error, force)
-    }
-    plan = await readUndoPlan(store, revision)
-  }
-  return { plan }
 }
 
 function conflictError({ key }: WriteConflict, force: boolean): MetastoreError {

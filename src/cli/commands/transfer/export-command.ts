@@ -17,6 +17,7 @@ import {
 import { folderOf } from '../../../transfer/keys/prefix-rule.js'
 import { counted, drained, printLine, printProblem } from '../../output/printing.js'
 import { ProgressLine } from '../../output/progress-line.js'
+import { checkBackupSource } from '../../parsing/backup-source.js'
 import { isGiven } from '../../parsing/flag.js'
 import { rejectWidePrefixes, requiredPrefixes } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
@@ -48,11 +49,7 @@ export async function runExport(
     throw configurationError('--report requires --watch')
   if (flags['mask-secrets'] && (!flags.expand || path !== undefined))
     throw configurationError('--mask-secrets requires --expand, and cannot be used with --output')
-  if (flags.from === '') throw configurationError('--from: must not be empty')
-  for (const name of ['timeline', 'backup-key-file'] as const) {
-    if (flags[name] !== undefined && flags.from === undefined)
-      throw configurationError(`--${name} requires --from`)
-  }
+  checkBackupSource(flags)
   if (path !== undefined) return exportToFile(new OutputFile(path), command, process)
   const needsKeys = isGiven(flags.required) && requiredPrefixes(flags, command.operands).length > 0
   const isWhole = flags.format === 'raw' || command.operands.length > 1 || needsKeys

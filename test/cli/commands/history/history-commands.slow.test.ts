@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { shellWord } from '../../../../src/base/encoding/quoting.js'
 import { runCommand } from '../../../../src/cli/command.js'
-import { connectStore } from '../../../../src/client/index.js'
+import { connect, connectStore } from '../../../../src/client/index.js'
 import { TestClock } from '../../../../src/index.js'
 import { remedyIn } from '../../../remedies/printed.js'
 import { createMetastore } from '../../../support/embedded-server.js'
@@ -164,6 +164,56 @@ test('history takes a folder, or else a key, even after its deletion', async () 
   expect((await run('history a --exact --prefix')).code).toBe(2)
 })
 
+test('a period includes the whole day, minute or second at each end', async () => {
+  const { server, run, json } = await start()
+  const client = connect(server.endpoints)
+  onTestFinished(() => client.close())
+  for (const [time, revisions, differences] of [
+    ['2020-03-01T10:00Z', [3, 2], 2],
+    ['2020-03-01T10:00:00Z', [3, 2], 2],
+    ['2020-03-01T09:59Z', [], 0],
+  ] as const) {
+    const period = `--since ${time} --until ${time}`
+    const listed = await Array.fromAsync(
+      client.history({ prefix: 'a/' }, { since: time, until: time }),
+    )
+    for (const changes of [listed, await json(`history a/ ${period}`)]) {
+      expect(changes.map(({ revision }) => revision)).toEqual(revisions)
+    }
+    expect(await json(`diff a/ ${period}`)).toHaveLength(differences)
+    expect((await client.diff('a/', { since: time, until: time })).changes).toHaveLength(
+      differences,
+    )
+  }
+  expect((await run('diff a/ --since 3 --until today')).out).toContain('(revision 3 to 6)')
+  expect((await client.diff('a/', { since: 3, until: 'today' })).revision).toBe(6)
+  expect(() => client.history('a', { since: 5, until: 3 })).toThrow('until must be after since')
+  expect(() => client.history('a', { since: '5m', until: '5m' })).toThrow('until must be after')
+})
+
+test('the client undoes a revision, but not later changes or those outside its namespace', async () => {
+  const { server, run, json, values } = await start()
+  const client = connect(server.endpoints)
+  onTestFinished(() => client.close())
+  expect(await client.undo(5)).toEqual({
+    changes: [{ type: 'added', key: 'a/old' }],
+    conflicts: [],
+    skippedKeys: [],
+    revision: 7,
+  })
+  expect(await json('history a/old --limit 1')).toMatchObject([{ reason: 'undo of revision 5' }])
+  expect((await client.undo(5)).revision).toBeUndefined()
+  await run('put a/port 82')
+  await expect(client.undo(4)).rejects.toMatchObject({ code: 'rollback-conflict' })
+  await expect(client.namespace('b/').undo(4, { force: true })).rejects.toThrow('namespace')
+  await expect(client.undo(0)).rejects.toThrow(TypeError)
+  const inside = client.namespace('a/')
+  expect(await inside.undo(4, { dryRun: true })).toMatchObject({ conflicts: ['port'] })
+  expect(await values()).toBe('a/new 1 a/old 1 a/port 82')
+  await inside.undo(4, { force: true })
+  expect(await values()).toBe('a/new 1 a/old 1 a/port 80')
+})
+
 test('--exact selects one key', async () => {
   const key = 'a/port --exact'
   const { run, json, values, endpoints } = await start()
@@ -229,7 +279,8 @@ test('history says when it cannot answer', async () => {
   expect(await warnings('a/port --since 1583000000')).toContain('future revision')
   expect(await warnings('a/port --until 7')).toContain('future revision')
   expect(await warnings('a/port --since 2021-01-01')).toContain('in the future')
-  expect(await warnings('a/port --since 5 --until 3')).toContain('--until is before --since')
+  expect(await warnings('a/port --since 5 --until 5')).toContain('use --since 4')
+  expect(await warnings(`a/port --since 5 --until ${between}`)).toContain('before --since')
   expect(await warnings('a/ol')).toContain('--prefix')
   await run('put a/port 82')
   await server.store.compact({ revision: 6 })
@@ -344,6 +395,11 @@ test.each([
   ['rollback a/ --exact --prefix --to 5', 'cannot be combined'],
   ['rollback  --exact --to 5 --yes', 'missing key'],
   ['rollback --key a/1 --to 5 --all --yes', 'or a key with --exact'],
+  ['history a --since 5 --until 3', '--until: must not be before --since'],
+  ['history a --since 5m --until 5m', 'the period is empty'],
+  ['diff a --since 2020-03-01T10:01 --until 2020-03-01T10:00', 'the period is empty'],
+  ['history a --from x --follow', 'cannot be combined with --from'],
+  ['history a --timeline 1', '--timeline requires --from'],
   ['diff a', 'diff: missing --since'],
   ['diff a --since 5 --until 4', '--until: must not be before --since'],
   ['rollback a --yes', 'rollback: missing --to'],
