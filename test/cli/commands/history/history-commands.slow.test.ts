@@ -59,7 +59,7 @@ test('history prints changes newest first, with their times and reasons', async 
   const { run, json } = await start()
   const time = '2020-03-01T11:00:00.000Z'
   expect(await json(`history a/ --prefix --since ${between}`)).toMatchObject([
-    { type: 'put', key: 'a/new', value: '1', revision: 6, time, kind: 'client', reason: 'sync' },
+    { type: 'put', key: 'a/new', value: '1', revision: 6, time, kind: 'import', reason: 'sync' },
     { type: 'delete', key: 'a/old', reason: 'unused', address: '127.0.0.1' },
     { key: 'a/port', reason: 'größer' },
   ])

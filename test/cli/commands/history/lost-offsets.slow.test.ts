@@ -25,8 +25,10 @@ async function run(line, input?) {
 }
 
 const ui = {
+  headers: {},
+  asImport: () => ({ ...ui, headers: { 'grpc-metadata-metastore-kind': 'import' } }),
   async call(path, request) {
-    const init = { method: 'POST', body: JSON.stringify(request) }
+    const init = { method: 'POST', headers: this.headers, body: JSON.stringify(request) }
     return (await fetch(`http://${server.endpoints[0]}/v3/${path}`, init)).json()
   },
 }
@@ -43,9 +45,10 @@ const remedies = {
   },
   "the web UI's undo": async ({ revision }) =>
     applyUndo(ui, (await previewUndo(ui, revision, signal)).plan),
-  async "the web UI's import"({ dump }) {
+  async "the web UI's import"({ prefix, dump }) {
     const request = { file: new File([dump], 'export.json'), prune: true }
     await runImport(ui, await previewImport(ui, request, signal), signal, () => {})
+    expect(await run(`history ${prefix}size --limit 1`)).toContain('  import  ')
   },
 }
 

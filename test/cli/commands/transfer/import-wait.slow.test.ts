@@ -56,7 +56,7 @@ test('deploys good and bad changes to two programs', async () => {
   const good = await deploy('two', wait)
   expect(good).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/^0 added, 1 changed.*stable/s),
+    out: expect.stringMatching(/^~ app\/mode .*\n0 added, 1 changed.*stable/s),
   })
   await expect.poll(() => having('two')).toBe(2)
   expect(await deploy('two', wait)).toMatchObject({ code: 0, err: '' })
