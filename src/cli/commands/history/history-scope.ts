@@ -55,15 +55,15 @@ export function exactAdvice(key: Buffer): string {
 
 /** An unknown name is a key, unless the user may read only the folder. */
 export async function findRange(store: RemoteStore, ranges: readonly Range[]): Promise<Range> {
-  let isKeyDenied = false
+  const denied = new Set<Range>()
   const chosen = await chooseRange(ranges, (range, when) =>
     hasLiveKeys(store, range, when).catch((error: unknown) => {
       if (!hasCode(error, 'permission-denied')) throw error
-      isKeyDenied ||= range.rangeEnd === undefined
+      denied.add(range)
       return false
     }),
   )
-  return chosen ?? (ranges.at(isKeyDenied ? 0 : -1) as Range)
+  return chosen ?? ranges.findLast((range) => !denied.has(range)) ?? (ranges.at(-1) as Range)
 }
 
 export async function hasLiveKeys(

@@ -53,6 +53,7 @@ const archiveReaders = [
   'snapshot list @archive',
   'snapshot list @archive --verify',
   'export k --from @archive',
+  'history k --from @archive',
   'recover --from @archive --data-dir @data --yes',
 ]
 const fileReaders = [
@@ -191,6 +192,7 @@ test("the member's settings come before admin/env, and the flag is for the named
   expect((await member('recover --backup-key-file @new.key')).err).toContain('has no effect')
   const env = { ...admin('new.key'), ETCD_BACKUP_KEY_FILE: at('old.key') }
   expect(await run('export k --from @archive', env)).toMatchObject(prints('second'))
+  expect((await run('history k --from @archive', env)).out).toContain('put k = "second"')
   expect((await run('export k --backup-key-file @old.key')).err).toContain('requires --from')
 })
 

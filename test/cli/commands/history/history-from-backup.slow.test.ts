@@ -7,6 +7,7 @@ import {
   Command,
   CompactionRequest,
   DeleteRangeRequest,
+  LeaseGrantRequest,
   PutRequest,
   RequestOp,
   TxnRequest,
@@ -111,6 +112,23 @@ test('does without a damaged snapshot', async () => {
   const { revisions, err } = await list('app/')
   expect(revisions).toEqual([12, 11, 10, 9, 8, 7, 4])
   expect(err).toContain(bases[9])
+})
+
+test('--skip-leased hides a lock, also where a compaction precedes its deletion', async () => {
+  const { archived, list } = await open()
+  await archived.base()
+  const leaseGrant = LeaseGrantRequest.create({ id: 7n, ttl: 60 })
+  const deleteRange = DeleteRangeRequest.create(rangeOf('app/'))
+  await archived.segment(
+    Command.create({ leaseGrant }),
+    at(timeOf(2), Command.create({ put: PutRequest.create({ ...putOf('app/lock'), lease: 7n }) })),
+    at(timeOf(3), Command.create({ put: putOf('app/port') })),
+    compaction(3),
+    at(timeOf(4), Command.create({ deleteRange })),
+    compaction(4),
+  )
+  expect((await list('app/')).revisions).toEqual([4, 4, 3, 2])
+  expect((await list('app/ --skip-leased')).revisions).toEqual([4, 3])
 })
 
 test('keeps the order of revisions that span pages', async () => {

@@ -114,6 +114,10 @@ test.each([
   expect(await run('get app/k --user ann:a:b', { [variable]: text })).toMatch(expected)
 })
 
+test('history reads a name as the folder that the user may read', async () => {
+  expect(await run('history app --user ann:a:b')).toMatch(/^0 .*put app\/k/s)
+})
+
 test('a missing password is asked for on a terminal, and is an error elsewhere', async () => {
   const env = { ETCDCTL_USER: 'ann', ETCDCTL_PASSWORD: '' }
   expect(await run('get app/k', env, 'a:b\r')).toBe('0 Password for "ann": \nv')
