@@ -130,7 +130,7 @@ test('needs only the permission to read the prefix', async () => {
   await expect(client.followHistory({ prefix: '' }).next()).rejects.toThrow(/permission denied/)
 })
 
-test('continues after a restart, and reports a cluster that went back', async () => {
+test('outlasts a compaction of other keys and a restart, and reports a cluster that went back', async () => {
   await using folder = await temporaryFolder('follow')
   const port = await freePort()
   const serve = async (name: string, values: string[]) => {
@@ -143,23 +143,32 @@ test('continues after a restart, and reports a cluster that went back', async ()
   const gaps: HistoryGap[] = []
   await using feed = client.followHistory('a', { since: 1, onGap: (gap) => gaps.push(gap) })
   const next = async () => (await feed.next()).value?.changes[0].value
-  for (const values of [['1'], ['2', '3']]) {
-    await using _ = await serve('first', values)
-    for (const value of values) expect(await next()).toBe(value)
+  let pending: Promise<string | undefined>
+  {
+    await using server = await serve('first', ['1'])
+    expect(await next()).toBe('1')
+    pending = next()
+    for (const value of ['1', '2']) await client.put('elsewhere', value)
+    await server.store.compact({ revision: 4 })
+    await client.put('elsewhere', '3')
+  }
+  {
+    await using _ = await serve('first', ['2', '3'])
+    expect([await pending, await next()]).toEqual(['2', '3'])
   }
   expect(gaps).toEqual([])
   {
     // It has already passed the feed's revision, with other writes.
-    await using _ = await serve('second', ['w', 'x', 'y', 'z'])
+    await using _ = await serve('second', [...'tuvwxyz'])
     expect(await next()).toBe('z')
   }
   await using third = await serve('third', [])
-  const pending = next()
+  pending = next()
   await expect.poll(() => gaps.length, { timeout: 10_000 }).toBe(2)
   await third.client.put('a', 'new')
   expect(await pending).toBe('new')
   expect(gaps).toEqual([
-    { cause: 'restored', after: 4, next: 5 },
-    { cause: 'restored', after: 5, next: 2 },
+    { cause: 'restored', after: 7, next: 8 },
+    { cause: 'restored', after: 8, next: 2 },
   ])
 })
