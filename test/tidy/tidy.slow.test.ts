@@ -210,6 +210,7 @@ const portable = [
   'src/domain/rules/rule-limits.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/encoding/text-decoding.ts',
+  'src/base/import-mark.ts',
   'src/base/time/period.ts',
   'src/base/time/point-in-time.ts',
   'src/base/time/written-date.ts',
