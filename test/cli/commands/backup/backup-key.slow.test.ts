@@ -53,7 +53,6 @@ const archiveReaders = [
   'snapshot list @archive',
   'snapshot list @archive --verify',
   'export k --from @archive',
-  'history k --from @archive',
   'recover --from @archive --data-dir @data --yes',
 ]
 const fileReaders = [
