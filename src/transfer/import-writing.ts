@@ -9,7 +9,13 @@ import {
   transactionBytes,
 } from './import-plan.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
-import { type Guard, type PrefixRead, readKeys, type TransferStore } from './transfer-store.js'
+import {
+  type Guard,
+  type PrefixRead,
+  readKeys,
+  type TransferStore,
+  type WriteMark,
+} from './transfer-store.js'
 
 export interface ApplyOptions {
   readonly limits: TransactionLimits
@@ -100,6 +106,7 @@ export async function applyPlan(
 export async function prepareAtomicWrite(
   store: TransferStore,
   changes: readonly Change[],
+  mark: WriteMark = {},
 ): Promise<() => Promise<number>> {
   const atomicLimits = await store.readAtomicLimits()
   const { maxOperations, maxBytes } = atomicLimits ?? defaultTransactionLimits
@@ -113,8 +120,8 @@ export async function prepareAtomicWrite(
   }
   return async () => {
     const written = await (atomicLimits
-      ? store.import(changes, [], { isUndo: true })
-      : store.transact(changes, changes.map(guardOf)))
+      ? store.import(changes, [], { ...mark, isUndo: true })
+      : store.transact(changes, changes.map(guardOf), mark))
     if (written === undefined) throw await findConflict(store, changes, defaultTransactionLimits)
     return written
   }

@@ -55,6 +55,7 @@ export type {
 } from './transfer-store.js'
 export {
   defaultUndoReason,
+  isDefaultUndoReason,
   planUndo,
   type RevisedKey,
   type RevisionContents,

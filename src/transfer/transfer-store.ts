@@ -29,7 +29,7 @@ export interface StoredRule {
   readonly quota: { readonly bytes: number; readonly writesPerSecond: number } | undefined
 }
 
-interface WriteMark {
+export interface WriteMark {
   /** Gives the revision the kind IMPORT. */
   readonly isImport?: boolean
 }

@@ -89,3 +89,7 @@ export function planUndo(
 export function defaultUndoReason(revision: number): string {
   return `undo of revision ${revision}`
 }
+
+export function isDefaultUndoReason(reason: string): boolean {
+  return reason === defaultUndoReason(Number(reason.split(' ').at(-1)))
+}

@@ -14,6 +14,8 @@ export interface Change {
   readonly wroteNothing?: boolean | undefined
   /** The keys of a deploy that wrote nothing. By default, all under the prefix. */
   readonly keys?: ReadonlySet<ByteString> | undefined
+  /** It is an import that replaced no edit, so its undo restores none and is recorded as an import. */
+  readonly replacedNoEdit?: boolean | undefined
 }
 
 /** Leaves out the instances and fleets that follow no key under the change's prefix. */

@@ -43,7 +43,7 @@ export async function undoRejected(
   }
   const revisions = new Map<number, number>()
   for (const [revision, undo] of undos) {
-    const written = await apply(store, undo)
+    const written = await apply(store, undo, change?.replacedNoEdit ?? false)
     if (typeof written === 'number') revisions.set(revision, written)
     else problems.push(written)
   }
@@ -69,13 +69,14 @@ function decideUndo(
 async function apply(
   store: InstancesStore,
   { revision, plan: { changes, conflicts, unchanged } }: PlannedUndo,
+  isImport: boolean,
 ): Promise<number | NotUndone> {
   const conflict: NotUndone = { kind: 'conflict', revision }
   const isIntact = changes.every(({ before }) => (before?.modRevision ?? revision) === revision)
   if (!isIntact || conflicts.length > 0 || unchanged > 0 || changes.length === 0) return conflict
   const transfer = transferStoreOf(store, defaultUndoReason(revision))
   try {
-    const write = await prepareAtomicWrite(transfer, changes)
+    const write = await prepareAtomicWrite(transfer, changes, { isImport })
     return await write()
   } catch (error) {
     if (error instanceof WriteConflict) return conflict

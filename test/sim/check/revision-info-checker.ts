@@ -103,5 +103,6 @@ function kindOf(command: Command): RevisionInfo['kind'] {
   if (leaseRevoke !== undefined) {
     return header?.expiredGrant ? RevisionKind.LEASE_EXPIRY : RevisionKind.LEASE_REVOKE
   }
+  if (stamp.isImport) return RevisionKind.IMPORT
   return header?.allRights ? RevisionKind.PROGRAM : RevisionKind.CLIENT
 }

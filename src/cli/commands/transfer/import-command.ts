@@ -47,7 +47,7 @@ import { stopSignal, withStore } from '../shared/client-flags.js'
 import { findMismatch } from '../shared/stored-schemas.js'
 import { typedOf } from '../shared/typed-flag.js'
 import { applyImport, limitAdvice } from './apply-import.js'
-import { EditFinder } from './import-edits.js'
+import { EditFinder, isAutomaticUndo } from './import-edits.js'
 import {
   type ImportReport,
   keptEditsProblem,
@@ -239,7 +239,9 @@ class ImportRun {
     // JSON is one document, so it comes last.
     if (!json) await this.#print(report)
     this.progress.clear()
-    const waited = await this.#wait?.run(store, { file, plan, readAt: revision, written }, signal)
+    const replacedNoEdit = replaced?.edits.every(isAutomaticUndo) ?? false
+    const imported = { file, plan, readAt: revision, written, replacedNoEdit }
+    const waited = await this.#wait?.run(store, imported, signal)
     const adopted =
       finder && this.#flags['keep-edits'] ? await this.#adopt(store, finder, plan, signal) : 0
     const { stdout } = this.#process

@@ -4,8 +4,16 @@ import { fromByteString } from '../../../base/encoding/bytes.js'
 import { hasCode } from '../../../base/errors/errors.js'
 import { callHistory } from '../../../client/history-calls.js'
 import type { ImportStore } from '../../../client/stored-entries.js'
+import { readUndoPlan } from '../../../client/undo-reading.js'
 import { holdsOffsets } from '../../../domain/keys/client-keys.js'
-import type { ByteString, Change, ImportPlan, StoredEntry } from '../../../transfer/index.js'
+import {
+  type ByteString,
+  type Change,
+  type ImportPlan,
+  isDefaultUndoReason,
+  type StoredEntry,
+  UndoError,
+} from '../../../transfer/index.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import { type RevisionInfo, RevisionKind } from '../../../wire/index.js'
 
@@ -34,6 +42,11 @@ interface Version {
 const maxKeysPerRequest = 1000
 /** Upper bound for the framing of a key. */
 const keyOverheadBytes = 8
+
+/** Whether `import --undo-on-reject` wrote it, to restore what an earlier import had written. */
+export function isAutomaticUndo({ info }: { readonly info: RevisionInfo }): boolean {
+  return info.kind === RevisionKind.IMPORT && isDefaultUndoReason(info.reason)
+}
 
 export class EditFinder {
   readonly #store: ImportStore
@@ -66,7 +79,29 @@ export class EditFinder {
         const info = infos.get(change.key)
         return info && this.#originOf(info) === origin ? { change, info } : []
       })
-    return { edits: having('edit'), unknown: having('unknown') }
+    const edits = having('edit')
+    const corrected = new Set<number>()
+    for (const undo of new Set(edits.filter(isAutomaticUndo).map(({ info }) => info.revision))) {
+      if (!(await this.#bringsBack(changes, undo))) corrected.add(undo)
+    }
+    return {
+      edits: edits.filter(({ info }) => !corrected.has(info.revision)),
+      unknown: having('unknown'),
+    }
+  }
+
+  /** Whether the changes repeat all that this revision undid. Any difference may be the correction. */
+  async #bringsBack(changes: readonly Change[], undo: number): Promise<boolean> {
+    const values = new Map(changes.map(({ key, after }) => [key, after]))
+    try {
+      const { changes: undone } = await readUndoPlan(this.#store, undo)
+      return undone.every(({ key, after }) => values.has(key) && values.get(key) === after)
+    } catch (error) {
+      // No person's value is at stake, and a bad change fails its trial again.
+      if (error instanceof UndoError || hasCode(error, 'compacted', 'permission-denied'))
+        return false
+      throw error
+    }
   }
 
   /** The edits whose value the file has too. */
@@ -79,7 +114,9 @@ export class EditFinder {
     })
   }
 
-  #originOf({ kind, revision }: RevisionInfo): Origin {
+  #originOf(info: RevisionInfo): Origin {
+    const { kind, revision } = info
+    if (isAutomaticUndo({ info })) return 'edit'
     if (kind === RevisionKind.CLIENT) return revision < this.#importsSince ? 'unknown' : 'edit'
     if (kind === RevisionKind.UNKNOWN) return 'unknown'
     return kind === RevisionKind.PROGRAM || kind === RevisionKind.ROLLBACK ? 'edit' : 'no-edit'

@@ -16,7 +16,7 @@ import { counted, drained, printLine, printLines } from '../../output/printing.j
 import type { SecretScreen } from '../../output/secret-screen.js'
 import type { CommandProcess } from '../../serve/serve.js'
 import { describeRevision, jsonOfInfo } from '../history/history-printing.js'
-import type { Replaced, Replacement } from './import-edits.js'
+import { isAutomaticUndo, type Replaced, type Replacement } from './import-edits.js'
 
 /** For each list. A dry run has no bound. */
 const maxListed = 100
@@ -136,7 +136,10 @@ export function keptEditsProblem(
 
 function describeEdit({ change: { key, before }, info }: Replacement): string {
   const verb = before === undefined ? 'deleted' : 'edited'
-  return `! ${describeKey(key)} was ${verb} outside an import: ${describeRevision(info)}`
+  const event = isAutomaticUndo({ info })
+    ? 'was reverted when instances rejected this change'
+    : `was ${verb} outside an import`
+  return `! ${describeKey(key)} ${event}: ${describeRevision(info)}`
 }
 
 function describeUnknown({ change, info }: Replacement): string {

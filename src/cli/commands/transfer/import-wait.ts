@@ -26,6 +26,7 @@ export interface Imported {
   readonly readAt: number
   /** Absent if nothing had to be written. */
   readonly written: number | undefined
+  readonly replacedNoEdit: boolean
 }
 
 export class ImportWait {
@@ -75,12 +76,18 @@ export class ImportWait {
   /** After a failure, the last problem says what has become of the import. */
   async run(
     store: InstancesStore,
-    { file, plan, readAt, written }: Imported,
+    { file, plan, readAt, written, replacedNoEdit }: Imported,
     signal: AbortSignal,
   ): Promise<Omit<InstancesResult, 'json'> & { readonly json?: object }> {
     const wroteNothing = written === undefined
     const keys = wroteNothing ? plannedKeys(plan) : undefined
-    const change = { revision: written ?? readAt, prefix: prefixOf(file, plan), wroteNothing, keys }
+    const change = {
+      revision: written ?? readAt,
+      prefix: prefixOf(file, plan),
+      wroteNothing,
+      keys,
+      replacedNoEdit,
+    }
     const [endpoints] = this.#flags.endpoints
     const request = { prefix: this.#prefix, wait: { ...this.#wait, change }, endpoints }
     const stored = wroteNothing

@@ -2,7 +2,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { EditFinder } from '../../../../src/cli/commands/transfer/import-edits.js'
 import { undoCommands } from '../../../../src/cli/commands/transfer/import-report.js'
 import { connectStore } from '../../../../src/client/index.js'
-import { readPrefix } from '../../../../src/client/stored-entries.js'
+import { readPrefix, transferStoreOf } from '../../../../src/client/stored-entries.js'
+import { readUndoPlan } from '../../../../src/client/undo-reading.js'
+import { defaultUndoReason, prepareAtomicWrite } from '../../../../src/transfer/index.js'
 import { HistoryService, KvService } from '../../../../src/wire/generated/services.js'
 import { KeyInfoResponse, RevisionInfo, RevisionKind } from '../../../../src/wire/index.js'
 import { remedyIn } from '../../../remedies/printed.js'
@@ -92,6 +94,20 @@ test('an edit that the file matches is adopted, so that the file can change it l
   expect((await deploy('x=9 y=1')).out).toContain('Adopted 1 edit')
   expect((await deploy('x=9 y=1')).out).toBe('0 added, 0 changed, 0 deleted, 2 unchanged\n')
   expect(await deploy('x=5 y=1')).toMatchObject({ code: 0, err: '' })
+})
+
+test('an automatic undo stops only the whole change that it undid, until its compaction', async () => {
+  const { store, deploy, compact } = await start()
+  await deploy('x=1 y=1')
+  await deploy('x=2 y=bad z=1')
+  const transfer = transferStoreOf(store, defaultUndoReason(3))
+  const { changes } = await readUndoPlan(store, 3)
+  await (await prepareAtomicWrite(transfer, changes, { isImport: true }))()
+  const codeOf = async (file: string) => (await deploy(file, ' --keep-edits --dry-run')).code
+  expect(await codeOf('x=2 y=bad z=1 other=1')).toBe(1)
+  expect([await codeOf('x=2 y=2 z=1'), await codeOf('x=2 y=bad')]).toEqual([0, 0])
+  await compact()
+  expect([await codeOf('x=2 y=2 z=1'), await codeOf('x=2 y=bad z=1')]).toEqual([0, 0])
 })
 
 test('imports and edits stay apart after a compaction and a restore', async () => {

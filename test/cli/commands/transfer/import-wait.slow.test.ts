@@ -10,6 +10,8 @@ import { StartedProcess } from '../../../support/started-process.js'
 import { temporaryFolder } from '../../../support/temporary-folder.js'
 import { turnOnAuth } from '../../../support/users.js'
 
+const stateAt = (revision) => ({ revision, marks: [{ keys: 1, modRevision: revision }] })
+
 async function open() {
   const served = await serveMember('--listen-client-urls', 'http://127.0.0.1:0', '--bcrypt-cost=4')
   const client = connect(served.url)
@@ -66,6 +68,11 @@ test('deploys good and bad changes to two programs', async () => {
   expect([bad.code, waited.instances.length]).toEqual([1, 2])
   expect(bad.err).toMatch(new RegExp(`\\(revision ${revision}\\) was undone by revision \\d+\n$`))
   expect([await client.get('app/mode'), having('bad')]).toEqual(['two', 1])
+  expect(await deploy('bad', `${wait} --keep-edits`)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('! app/mode was reverted when instances rejected this change'),
+  })
+  expect(await deploy('three', '--prefix app --keep-edits --dry-run')).toMatchObject({ code: 0 })
   expect((await deploy('two', wait)).code).toBe(0)
 
   for (const outcome of ['was written, and this command has not undone it', 'wrote nothing']) {
@@ -75,6 +82,22 @@ test('deploys good and bad changes to two programs', async () => {
       err: expect.stringContaining(outcome),
     })
   }
+})
+
+test('an automatic undo that restores an edit is an edit', async () => {
+  const { client, deploy, report } = await open()
+  const running = stateAt(await client.put('app/mode', 'hot'))
+  await report('live/a', { running })
+  const deploying = deploy('bad', '--prefix app/ --wait live/ --undo-on-reject')
+  await expect.poll(() => client.get('app/mode')).toBe('bad')
+  const { revision: cause } = await client.lastChange('app/mode')
+  const rejected = { ...stateAt(cause), key: 'app/mode', reason: 'is wrong', cause }
+  await report('live/a', { running, rejected })
+  expect((await deploying).err).toContain('was undone by')
+  expect(await deploy('new', '--prefix app/ --keep-edits')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('app/mode was edited outside an import'),
+  })
 })
 
 test.each([
@@ -127,7 +150,6 @@ test('an import that wrote nothing fails if its values are replaced during the w
 
 test("an import that wrote nothing does not undo another client's change", async () => {
   const { client, importing, report } = await open()
-  const stateAt = (revision) => ({ revision, marks: [{ keys: 1, modRevision: revision }] })
   const running = stateAt(await client.put('app/mode', 'old'))
   await report('live/a', { running })
   const cause = await client.put('app/mode', 'one')
