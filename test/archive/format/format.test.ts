@@ -14,6 +14,7 @@ import {
   listBaseSnapshots,
   planRestore,
   readCatalogue,
+  snapshotDateMs,
   snapshotName,
 } from '../../../src/archive/format/index.js'
 import { Command, CommandHeader } from '../../../src/wire/index.js'
@@ -494,5 +495,21 @@ describe('retention', () => {
     const files = new Set(['a', 'a.records', 'b.records', 'c', 'd'])
     const { expired } = await findExpired(snapshots, { rule: { count }, files, keepsLastRecords })
     expect(expired.map(({ snapshot }) => snapshot).join('')).toBe(expected)
+  })
+
+  test('keeps the 30 days that init promises, in at most 32 daily snapshots', async () => {
+    const everyMs = 24 * hourMs
+    const retentionMs = 30 * everyMs
+    const options = { files: new Set<string>(), keepsLastRecords: false }
+    let kept: { snapshot: string }[] = []
+    for (let nowMs = everyMs; nowMs < 90 * everyMs; nowMs += everyMs + 1000) {
+      kept.push({ snapshot: snapshotName(nowMs) })
+      expect(kept.length).toBeLessThanOrEqual(32)
+      const rule = { retentionMs, everyMs, nowMs, isIntact: async () => true }
+      const { expired } = await findExpired(kept, { ...options, rule })
+      kept = kept.slice(expired.length)
+      const oldestMs = snapshotDateMs(kept[0].snapshot)
+      expect(oldestMs).toBeLessThanOrEqual(Math.max(everyMs, nowMs - retentionMs))
+    }
   })
 })
