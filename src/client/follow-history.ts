@@ -1,4 +1,5 @@
 import { MetastoreError } from '../base/errors/errors.js'
+import { folderOf } from '../transfer/keys/prefix-rule.js'
 import { EventType, ListHistoryRequest } from '../wire/index.js'
 import type { ClientContext } from './context.js'
 import { filterOf, type HistoryOptions, infoOf, type RevisionInfo } from './history.js'
@@ -8,6 +9,8 @@ import { Subscription } from './live/subscription.js'
 import { checkOptions } from './values.js'
 
 export interface FollowHistoryOptions extends HistoryOptions {
+  /** Follows one key, even if its name ends with a separator, as in `shop/`. */
+  readonly singleKey?: boolean | undefined
   /**
    * Receives each gap that a compaction or a restore leaves, and the loop continues after it.
    * Without it, the loop throws `compacted`.
@@ -30,12 +33,15 @@ export function followHistory<Value>(
   target: string | { readonly prefix: string },
   options: FollowHistoryOptions = {},
 ): Subscription<HistoryRevision<Value>> {
-  checkOptions(options, 'since', 'until', 'author', 'onGap', 'onError', 'signal')
+  checkOptions(options, 'since', 'until', 'author', 'singleKey', 'onGap', 'onError', 'signal')
   const { connection } = context
-  const { onGap, signal } = options
+  const { onGap, signal, singleKey = false } = options
+  if (typeof singleKey !== 'boolean') throw new TypeError('singleKey must be a boolean')
+  const isFolder = typeof target === 'string' && target !== '' && folderOf(target) === target
+  const scope = isFolder && !singleKey ? { prefix: target } : target
   const feed = new HistoryFeed({
     connection,
-    request: ListHistoryRequest.create(filterOf(context, target, options)),
+    request: ListHistoryRequest.create(filterOf(context, scope, options)),
     hasSince: options.since !== undefined,
     onGap: (gap) => {
       if (onGap === undefined) throw new MetastoreError('compacted', describeGap(gap))

@@ -72,6 +72,9 @@ export async function undo(
   options: UndoOptions,
 ): Promise<UndoResult> {
   checkOptions(options, 'force', 'dryRun', 'reason', 'signal')
+  if (typeof revision !== 'number') {
+    throw new TypeError(`the revision must be a number, but its type is ${typeof revision}`)
+  }
   if (!Number.isSafeInteger(revision) || revision < 1) {
     throw new TypeError('the revision must be a positive integer')
   }

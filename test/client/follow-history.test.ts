@@ -35,6 +35,15 @@ describe.each(ways)('%s', (way) => {
     ])
   })
 
+  test('reads a name that ends with a separator as a folder', async () => {
+    const client = view()
+    const since = await client.put('old', '0')
+    const period = { since, until: await client.put('shop/a', '1') }
+    expect(await all(client.followHistory('shop/', period))).toHaveLength(1)
+    expect(await all(client.followHistory('shop/', { ...period, singleKey: true }))).toEqual([])
+    await expect(client.undo(String(since) as never)).rejects.toThrow('its type is string')
+  })
+
   test('resumes after since, across pages, and stops at until', async () => {
     const client = view()
     const since = await client.put('k', 'before')

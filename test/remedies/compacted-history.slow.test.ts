@@ -100,7 +100,9 @@ test('the printed commands bring compacted values back from the backup', async (
     outputs.push(await runOut(words.map((word) => values[word] ?? word)))
   }
   expect(outputs[0]).toContain('put shop/discount = "100"')
-  expect(outputs[1]).toMatch(/by ".+" .* reason "tidy"\n {2}del shop\/prices\/apple\n$/)
+  expect(outputs[1]).toMatch(
+    /by ".+" .* reason "tidy"\n {2}del shop\/prices\/apple\n {2}del shop\/prices\/pear\n/,
+  )
   expect(await runOut('get shop/ --prefix')).toBe(
     'shop/discount\n100\nshop/prices/apple\n3\nshop/prices/pear\n4\n',
   )

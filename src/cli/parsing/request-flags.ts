@@ -8,7 +8,12 @@ import { requireReason } from '../../base/reason.js'
 import { type Bound, type Period, parseBound, periodFault } from '../../base/time/period.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
-import { folderOf, type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
+import {
+  folderOf,
+  type PrefixUse,
+  spaceProblem,
+  widePrefixProblem,
+} from '../../transfer/keys/prefix-rule.js'
 import type { ParsedCommand } from './command-definition.js'
 
 /** A command that declares the named flag, with a value. */
@@ -28,13 +33,15 @@ export function selectionOf({
   return { key: Buffer.from(key) }
 }
 
-/** Rejects a prefix that may come from an unset variable, unless the command has `--all`. */
+/** Rejects a prefix that may come from an unset variable or a bad paste, unless the command has `--all`. */
 export function rejectWidePrefixes(
   { name, flags }: ParsedCommand<{ readonly all: boolean }>,
   prefixes: readonly string[],
   use: PrefixUse,
 ): void {
   for (const prefix of flags.all ? [] : prefixes) {
+    const space = spaceProblem(prefix)
+    if (space) throw configurationError(`${name}: ${space}; remove it, or add --all to keep it`)
     const problem = widePrefixProblem(prefix, use)
     if (problem === undefined) continue
     throw configurationError(`${name}: ${problem}; check for an unset variable, or add --all`)

@@ -35,22 +35,19 @@ export const commandRemedies = {
   }),
   'history-from-backup': safe<'historyCommand'>({
     commands: ({ historyCommand }) => [historyCommand],
-    text: ([list]) => `A continuous backup may have the earlier changes: ${list}`,
+    text: ([list]) =>
+      `A continuous backup may have the earlier changes (an encrypted one needs its key): ${list}`,
   }),
   'put-key-from-backup': destructive<'exportCommand' | 'putCommand'>({
     commands: ({ exportCommand, putCommand }) => [exportCommand, `${putCommand} < old`],
     text: ([read, write]) =>
-      [
-        'If you have a continuous backup, export --from reads the old values:',
-        `  1. ${read}`,
-        `  2. ${write}`,
-      ].join('\n'),
+      ['To get the old value back from it:', `  1. ${read}`, `  2. ${write}`].join('\n'),
   }),
   'import-prefix-from-backup': destructive<'exportCommand' | 'importCommand'>({
     commands: ({ exportCommand, importCommand }) => [exportCommand, importCommand],
     text: ([read, preview]) =>
       [
-        'If you have a continuous backup, export --from reads the old values:',
+        'To get the old values back from it, and delete the keys that were added since:',
         `  1. ${read}`,
         `  2. ${preview}`,
         '  3. To revert every change in that preview, repeat the import without --dry-run.',

@@ -1,6 +1,7 @@
 // Which keys a prefix selects in the commands, methods and dialogs that treat it as settings.
 
 import { type ByteString, decodeUtf8 } from '../../base/encoding/byte-string.js'
+import { quote } from '../../base/encoding/quoting.js'
 
 /** `web` means `web/`, so that it does not take in `website/`. Other separators are kept. */
 export function folderOf(prefix: string): string {
@@ -28,6 +29,13 @@ export function widePrefixProblem(prefix: string, use: PrefixUse): string | unde
 /** Returns a problem if keys are to be written under a prefix that looks like `shop/$UNSET/`. */
 export function emptyLevelProblem(prefix: string): string | undefined {
   return /(?<!:)\/\//.test(prefix) ? 'the prefix has an empty level, "//"' : undefined
+}
+
+/** Returns a problem if the prefix looks as if it was pasted with a space. */
+export function spaceProblem(prefix: string): string | undefined {
+  if (prefix === prefix.trim()) return undefined
+  const side = prefix === prefix.trimStart() ? 'ends' : 'begins'
+  return `the prefix ${quote(prefix)} ${side} with whitespace`
 }
 
 /** One key, or all keys that start with `name`. */

@@ -31,7 +31,9 @@ export function isCiphertext(start: Uint8Array): boolean {
 }
 
 export function missingKey(label: string): MetastoreError {
-  return keyError(`${label} is encrypted; give its key with --backup-key-file`)
+  return keyError(
+    `${label} is encrypted; give its key with --backup-key-file (init puts it in admin/backup.key)`,
+  )
 }
 
 export function wrongKey(label: string, keys: BackupKeys, id: string | undefined): MetastoreError {

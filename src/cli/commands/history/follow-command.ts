@@ -7,7 +7,7 @@ import {
   HistoryFeed,
   type RemoteStore,
 } from '../../../client/index.js'
-import type { ListHistoryRequest } from '../../../wire/index.js'
+import type { Event, ListHistoryRequest } from '../../../wire/index.js'
 import { KeyOutput } from '../../output/key-output.js'
 import { counted, drained, printProblem } from '../../output/printing.js'
 import { SecretScreen } from '../../output/secret-screen.js'
@@ -17,6 +17,7 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { stopSignal } from '../shared/client-flags.js'
 import { execOf } from './follow-exec.js'
 import { describeEvent, describeRevision, jsonOfEvent, jsonOfInfo } from './history-printing.js'
+import { findRewrites } from './rewritten-keys.js'
 
 /** Runs `metastore history --follow` until it is interrupted, or reaches `--until` or `--limit`. */
 export async function follow(
@@ -61,9 +62,12 @@ export async function follow(
   const advice = () => `to resume, pass --since ${feed.position}`
   try {
     for await (const revision of feed.revisions()) {
-      const json = exec || flags.json ? jsonOfRevision(revision, secrets) : ''
+      const rewrites = await findRewrites(store, revision, stop)
+      if (stop.aborted) break
+      const json = exec || flags.json ? jsonOfRevision(revision, rewrites, secrets) : ''
       await exec?.(revision.info.revision, `${json}\n`)
-      for (const line of flags.json ? [json] : linesOf(revision, secrets)) output.line(line)
+      for (const line of flags.json ? [json] : linesOf(revision, rewrites, secrets))
+        output.line(line)
       output.flush()
       await drained(process.stdout, stop)
       secrets.printHint()
@@ -89,18 +93,27 @@ function hasPassedUntil({ untilRevision, untilTimeMs }: ListHistoryRequest, revi
 
 function* linesOf(
   { info, events, omitted }: FeedRevision,
+  rewrites: ReadonlySet<Event>,
   secrets: SecretScreen,
 ): Generator<string> {
   yield describeRevision(info)
-  for (const event of events) yield `  ${describeEvent(event, secrets)}`
+  for (const event of events)
+    yield `  ${describeEvent(event, secrets)}${rewrites.has(event) ? ' (same value)' : ''}`
   if (omitted > 0) yield `  and ${counted(omitted, 'more change')}`
 }
 
-function jsonOfRevision({ info, events, omitted }: FeedRevision, secrets: SecretScreen): string {
+function jsonOfRevision(
+  { info, events, omitted }: FeedRevision,
+  rewrites: ReadonlySet<Event>,
+  secrets: SecretScreen,
+): string {
   return JSON.stringify({
     revision: info.revision,
     ...jsonOfInfo(info),
-    changes: events.map((event) => jsonOfEvent(event, secrets)),
+    changes: events.map((event) => ({
+      ...jsonOfEvent(event, secrets),
+      sameValue: rewrites.has(event) || undefined,
+    })),
     omitted: omitted || undefined,
   })
 }

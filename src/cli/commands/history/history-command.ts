@@ -1,6 +1,7 @@
 import { configurationError } from '../../../base/errors/errors.js'
 import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { isHiddenRecord } from '../../../domain/keys/client-keys.js'
+import { spaceProblem } from '../../../transfer/keys/prefix-rule.js'
 import { HistoryService } from '../../../wire/generated/services.js'
 import { ListHistoryRequest, type ListHistoryResponse, RevisionInfo } from '../../../wire/index.js'
 import { KeyOutput } from '../../output/key-output.js'
@@ -24,6 +25,8 @@ export async function runHistory(
   process: CommandProcess,
 ): Promise<void> {
   const ranges = possibleRanges(command)
+  const space = command.flags.exact ? undefined : spaceProblem(command.operands[0] ?? '')
+  if (space) printProblem(process.stderr, `warning: ${space}`)
   const filter = filterOf(command)
   if (command.flags.exec !== undefined && !command.flags.follow) {
     throw configurationError('--exec requires --follow')
@@ -72,10 +75,12 @@ async function printPages(
   let printed = 0
   let lastRevision = 0
   let currentRevision = 0
-  for await (const { header, events, infos } of pages) {
+  let isCut = false
+  for await (const { header, events, infos, nextResumeAt } of pages) {
     currentRevision ||= header?.revision ?? 0
     const infoOf = new Map(infos.map((info) => [info.revision, info]))
     const listed = events.filter(({ kv }) => !isHiddenRecord(`${kv.key}`, name))
+    const firstOmitted = listed[limit - printed]
     for (const event of listed.slice(0, limit - printed)) {
       const revision = event.kv.modRevision
       const info = infoOf.get(revision) ?? RevisionInfo.create({ revision })
@@ -89,6 +94,7 @@ async function printPages(
     }
     output.flush()
     await drained(process.stdout)
+    isCut = firstOmitted ? firstOmitted.kv.modRevision === lastRevision : nextResumeAt > 0
     if (printed >= limit) break
   }
   if (isJson) output.endArray()
@@ -97,6 +103,10 @@ async function printPages(
   await drained(process.stdout)
   secrets.printHint()
   const stoppedAt = printed >= limit ? lastRevision : undefined
+  if (stoppedAt !== undefined && isCut) {
+    const advice = `for all of it, use --since ${stoppedAt - 1} --until ${stoppedAt} instead`
+    printProblem(process.stderr, `warning: --limit cut revision ${stoppedAt} short; ${advice}`)
+  }
   return { revision: currentRevision, isEmpty: printed === 0, stoppedAt }
 }
 

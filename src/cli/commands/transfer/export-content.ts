@@ -120,6 +120,9 @@ export class ExportContent {
   /** Leaves out the revision of an export file, which any write to the cluster changes. */
   significant(content: Buffer): Buffer[] {
     if (this.#format !== 'json' && this.#format !== 'yaml') return [content]
+    // The file must name the revision that was asked for.
+    const { at, from } = this.#command.flags
+    if (at !== undefined || from !== undefined) return [content]
     const field = this.#format === 'json' ? '\n  "revision": ' : '\nrevision: '
     const start = content.indexOf(field)
     const end = content.indexOf('\n', start + 1)

@@ -1,5 +1,6 @@
 import { fromByteString } from '../../../base/encoding/bytes.js'
-import { isOneKey } from '../../../client/index.js'
+import { hasCode } from '../../../base/errors/errors.js'
+import { callHistory, isOneKey, type RemoteStore } from '../../../client/index.js'
 import { entryOf, type RangeStore, readPrefix } from '../../../client/stored-entries.js'
 import {
   type ByteString,
@@ -7,9 +8,11 @@ import {
   type StoredEntry,
   type StoredPage,
 } from '../../../transfer/index.js'
+import { HistoryService } from '../../../wire/generated/services.js'
 import { pointOf, revisionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { CommandProcess } from '../../serve/serve.js'
+import { suggestBackup } from '../history/backup-advice.js'
 import { withStore } from '../shared/client-flags.js'
 import type { ExportContent, Keys } from './export-content.js'
 
@@ -32,8 +35,25 @@ export async function withExportSource<T>(
     const { withArchivedKeys } = await import('../backup/archived-keys.js')
     return withArchivedKeys(command, point, process, work)
   }
-  return withStore(command, process, async (store) =>
-    work({ store, at: await revisionOf(store, point) }),
+  return withStore(command, process, async (store) => {
+    try {
+      return await work({ store, at: await revisionOf(store, point) })
+    } catch (error) {
+      if (point === undefined || !hasCode(error, 'compacted')) throw error
+      const detailed =
+        'revision' in point ? await compactionError(store, point.revision) : undefined
+      const [name = ''] = command.operands
+      const isKey = command.flags.format === 'raw'
+      return suggestBackup(detailed ?? error, { point, name, isKey, onlyReads: true })
+    }
+  })
+}
+
+/** Unlike etcd's error, that of the History service names the oldest available revision. */
+function compactionError(store: RemoteStore, revision: number): Promise<unknown> {
+  return callHistory({ rpc: store }, HistoryService.revision, { revision }, {}).then(
+    () => undefined,
+    (error: unknown) => (hasCode(error, 'compacted') ? error : undefined),
   )
 }
 

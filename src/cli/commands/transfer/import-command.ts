@@ -1,7 +1,12 @@
 import { createReadStream } from 'node:fs'
 import type { ValidateFunction } from 'ajv'
 import { excerpt, quote } from '../../../base/encoding/quoting.js'
-import { configurationError, messageOf } from '../../../base/errors/errors.js'
+import {
+  configurationError,
+  hasCode,
+  MetastoreError,
+  messageOf,
+} from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
 import { type RangeStore, readPrefix, transferStoreOf } from '../../../client/stored-entries.js'
 import { belongsToClient, countClientKeys, holdsOffsets } from '../../../domain/keys/client-keys.js'
@@ -72,8 +77,10 @@ export async function runImport(
   process: CommandProcess,
 ): Promise<number> {
   const run = new ImportRun(command, process)
+  let lacksPrefix = false
   try {
     const file = await run.readFile()
+    lacksPrefix = file.prefix === undefined
     const schema = await run.readSchema()
     return await withStore(command, process, async (store) => {
       const local = schema && { prefix: file.prefix ?? '', documents: documentsOf(schema) }
@@ -82,6 +89,10 @@ export async function runImport(
   } catch (error) {
     if (error instanceof ImportError) {
       throw new Error(`${run.source}: ${error.message}${error.option ? hints[error.option] : ''}`)
+    }
+    if (lacksPrefix && hasCode(error, 'permission-denied')) {
+      const message = `${error.message}; to import the keys into a folder, add --prefix`
+      throw new MetastoreError(error.code, message, { cause: error })
     }
     const advice = limitAdvice(error)
     throw advice === '' ? error : new Error(messageOf(error) + advice)
@@ -209,9 +220,19 @@ class ImportRun {
     const finder = await this.#editFinder(store)
     const replaced = await finder?.replacedBy(plan)
     const planned = { plan, replaced, dryRun, revisions: [], undo: [] }
-    if (dryRun) await this.#print(planned)
-    if (this.#flags['keep-edits'] && replaced?.edits.length) {
-      throw new ImportError(keptEditsProblem(replaced.edits, this.#secrets, dryRun))
+    const { json } = this.#flags
+    const keeper = this.#flags['keep-edits'] ? finder : undefined
+    if (keeper && replaced?.edits.length) {
+      if (dryRun || json) await this.#print(planned, { rejected: true })
+      const problem = keptEditsProblem(replaced.edits, this.#secrets, dryRun)
+      if (!this.#flags['exit-code']) throw new ImportError(problem)
+      this.#warn(`${this.source}: ${problem}`)
+      return driftExitCode
+    }
+    if (dryRun) {
+      const adopted = (await keeper?.adoptedBy(plan))?.length || undefined
+      await this.#print(planned, { adopted })
+      if (adopted && !json) printLine(this.#process.stdout, `Would adopt ${matchedEdits(adopted)}`)
     }
     if (dryRun) return changes.length > 0 && this.#flags['exit-code'] ? driftExitCode : 0
     const signal = stopSignal(this.#process)
@@ -235,21 +256,23 @@ class ImportRun {
     const canUndo = written !== undefined && (finder ?? (await transfer.readAtomicLimits()))
     const undo = canUndo ? undoCommands(revisions, file.prefix, this.#flags.endpoints[0]) : []
     const report = { ...planned, revisions, undo }
-    const { json } = this.#flags
     // JSON is one document, so it comes last.
     if (!json) await this.#print(report)
     this.progress.clear()
     const replacedNoEdit = replaced?.edits.every(isAutomaticUndo) ?? false
     const imported = { file, plan, readAt: revision, written, replacedNoEdit }
     const waited = await this.#wait?.run(store, imported, signal)
-    const adopted =
-      finder && this.#flags['keep-edits'] ? await this.#adopt(store, finder, plan, signal) : 0
+    const adoption = keeper && (await this.#adopt(store, keeper, plan, signal))
     const { stdout } = this.#process
-    if (json) await this.#print(report, { ...(adopted > 0 && { adopted }), wait: waited?.json })
-    else {
+    if (json) {
+      const revision = written ?? adoption?.adoptedRevision
+      await this.#print(report, { revision, ...adoption, wait: waited?.json })
+    } else {
       for (const line of waited?.lines ?? []) printLine(stdout, line)
-      if (adopted > 0)
-        printLine(stdout, `Adopted ${counted(adopted, 'edit')} that the file matches`)
+      if (adoption) {
+        const { adopted, adoptedRevision } = adoption
+        printLine(stdout, `Adopted ${matchedEdits(adopted)} (revision ${adoptedRevision})`)
+      }
     }
     await drained(stdout)
     for (const problem of waited?.problems ?? []) this.#warn(problem)
@@ -267,14 +290,14 @@ class ImportRun {
   /**
    * Writes the edits that the file matches again, so that its next change of them is not rejected.
    * That takes a revision of its own after the wait, so that neither the wait nor an undo sees it.
-   * Returns their number. The import has succeeded, so a failure is only a warning.
+   * Returns undefined if none is adopted. The import has succeeded, so a failure is only a warning.
    */
   async #adopt(
     store: RemoteStore,
     finder: EditFinder,
     imported: ImportPlan,
     signal: AbortSignal,
-  ): Promise<number> {
+  ): Promise<{ adopted: number; adoptedRevision: number | undefined } | undefined> {
     const limits = this.#limits
     try {
       const plan = planRewrite(await finder.adoptedBy(imported), limits)
@@ -284,10 +307,11 @@ class ImportRun {
       const options = { limits, atomicLimits, signal, onProgress: () => {} }
       const outcome = await applyPlan(transfer, plan, options)
       if (!outcome.isComplete) throw outcome.error
-      return plan.changes.length
+      const adopted = plan.changes.length
+      return adopted > 0 ? { adopted, adoptedRevision: outcome.revisions.at(-1) } : undefined
     } catch (error) {
       this.#warn(`warning: cannot adopt the edits that the file matches: ${messageOf(error)}`)
-      return 0
+      return undefined
     }
   }
 
@@ -335,6 +359,10 @@ class ImportRun {
     this.progress.clear()
     printProblem(this.#process.stderr, message)
   }
+}
+
+function matchedEdits(count: number): string {
+  return `${counted(count, 'edit')} that the file matches`
 }
 
 /** Stops just past the size limit, which the caller then reports. */

@@ -65,7 +65,7 @@ const fileReaders = [
 test.each([...archiveReaders, ...fileReaders])('%s asks for its key', async (template) => {
   const line = template.replace('FILE', await writeArchive('archive', at('old.key')))
   for (const [env, text] of [
-    [{}, 'is encrypted; give its key with --backup-key-file'],
+    [{}, 'is encrypted; give its key with --backup-key-file (init puts it in admin/backup.key)'],
     [admin('new.key'), `not in ${at('new.key')}`],
     [admin('lost.key'), 'cannot read the backup key file'],
   ] as const) {

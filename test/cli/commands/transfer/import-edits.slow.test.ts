@@ -74,6 +74,9 @@ test.each([
   const before = await revision()
   const preview = await deploy('x=2 y=2', ' --keep-edits --dry-run')
   expect(preview).toMatchObject({ code: 1, out: expect.stringContaining(named) })
+  expect((await deploy('x=2 y=2', ' --keep-edits --dry-run --exit-code')).code).toBe(3)
+  const json = await deploy('x=2 y=2', ' --keep-edits --json')
+  expect([json.code, JSON.parse(json.out)]).toMatchObject([1, { rejected: true, editCount: 1 }])
   const { code, err } = await deploy('x=2 y=2')
   expect([code, err, await revision()]).toEqual([1, expect.stringContaining(named), before])
   const [keep] = remedyIn(err, 'replace-edits').flag('--keep-edits')
@@ -89,11 +92,19 @@ test('an edit that the file matches is adopted, so that the file can change it l
   await deploy('x=1 y=1')
   await run('put a/x 9')
   await deploy('x=9 y=1', '')
-  await deploy('x=9 y=1', ' --keep-edits --dry-run')
+  expect((await deploy('x=9 y=1', ' --keep-edits --dry-run')).out).toContain('Would adopt 1 edit')
   expect(await revision()).toBe(3)
-  expect((await deploy('x=9 y=1')).out).toContain('Adopted 1 edit')
+  expect((await deploy('x=9 y=1')).out).toContain(
+    'Adopted 1 edit that the file matches (revision 4)',
+  )
   expect((await deploy('x=9 y=1')).out).toBe('0 added, 0 changed, 0 deleted, 2 unchanged\n')
   expect(await deploy('x=5 y=1')).toMatchObject({ code: 0, err: '' })
+  const feed = 'history a/ --follow --since 3 --until 5'
+  expect((await run(feed)).out).toMatch(/x = "9" \(same value\)\n.*x = "5"\n/s)
+  expect((await run(`${feed} --json`)).out.match(/"sameValue":true/g)).toHaveLength(1)
+  await run('put a/x 6')
+  const { out } = await deploy('x=6 y=1', ' --keep-edits --json')
+  expect(JSON.parse(out)).toMatchObject({ adopted: 1, adoptedRevision: 7, revision: 7 })
 })
 
 test('an automatic undo stops only the whole change that it undid, until its compaction', async () => {
@@ -143,6 +154,7 @@ test('a user without the root role sees the author, also as JSON', async () => {
   await run('user add ann --write a/ --password-stdin', 'ann-password')
   await run('auth enable --password-stdin', 'root-password')
   env.ETCDCTL_USER = 'ann:ann-password'
+  expect((await run('import - --format env', 'x=1')).err).toMatch(/denied.*add --prefix/)
   await deploy('x=1')
   await run('put a/x 9 --reason hot')
   expect(JSON.parse((await deploy('x=2', ' --json')).out)).toMatchObject({
@@ -190,4 +202,38 @@ test('a member of an earlier release has no edits to offer', async () => {
   const infos = [RevisionInfo.create({ revision: 2, kind: RevisionKind.CLIENT })]
   const call = async (method) => method === HistoryService.info && KeyInfoResponse.create({ infos })
   expect(await EditFinder.open({ call } as never, 1000)).toBeUndefined()
+})
+
+test('names a space that was pasted with a prefix', async () => {
+  const { env } = await start()
+  const run = (...words: string[]) => runLine(words, env, 'x=1')
+  const load = ['import', '-', '--format', 'env', '--prefix', 'a/ ']
+  const named = expect.stringContaining('"a/ " ends with whitespace')
+  expect(await run(...load)).toMatchObject({ code: 2, err: named })
+  expect((await run('export', ' a/')).err).toContain('begins with whitespace')
+  expect(await run('history', 'a/ ')).toMatchObject({ code: 0, err: named })
+  expect((await run('history', 'a/ ', '--exact')).err).not.toContain('whitespace')
+  expect(await run(...load, '--all')).toMatchObject({ code: 0 })
+})
+
+test('history says when --limit shows only part of an import', async () => {
+  const { run, deploy } = await start()
+  await deploy('x=1')
+  await deploy('x=2 y=2')
+  expect((await run('history a/ --limit 1')).err).toMatch(/cut revision 3 .* --since 2 --until 3/)
+  expect((await run('history a/ --limit 2')).err).toBe('')
+})
+
+test('an export names the revision of --at, or where to get a compacted one', async () => {
+  await using folder = await temporaryFolder('at')
+  const { run, deploy, compact } = await start()
+  await deploy('x=1')
+  await run('put other 0')
+  const save = (at: number) => run(`export a/ --at ${at} --output ${folder.path}/a.json`)
+  await save(2)
+  expect((await save(3)).out).toContain('updated at revision 3')
+  await compact()
+  for (const { err } of [await save(2), await run('export a/ --at 2')]) {
+    expect(err).toMatch(/oldest.* 4.*--from/s)
+  }
 })
