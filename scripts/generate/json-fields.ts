@@ -22,13 +22,13 @@ export const jsonFields: Readonly<Record<string, string>> = {
   watch: `one ${entry} per line, with a \`type\``,
   cp: `the resolved \`source\` and \`destination\`, the number \`unchanged\`, ${reverted}`,
   mv: 'the same fields as [`cp`](#metastore-cp)',
-  history: `an array with an ${entry} for each change. It also has \`type\` and \`kind\`, and \`time\` (UTC), \`author\`, \`address\` and \`reason\` if known. With \`--follow\`, each line is an object with one \`revision\`, its \`kind\`, \`time\`, \`author\`, \`address\` and \`reason\`, its \`changes\`, and the number \`omitted\` if there are too many. ${masked}`,
+  history: `an array with an ${entry} for each change. It also has \`type\` and \`kind\`, and \`time\` (UTC), \`author\`, \`address\` and \`reason\` if known. With \`--follow\`, each line is an object with one \`revision\`, its \`kind\`, \`time\`, \`author\`, \`address\` and \`reason\`, its \`changes\`, and the number \`omitted\` if there are too many. A put that adopts an edit has \`sameValue\`. ${masked}`,
   diff: `an array of objects with the ${entry} \`before\` and \`after\`. With two prefixes, these are the \`key\`, \`value\` and \`revision\` in the first and the second. ${masked}`,
   undo: `\`undoneRevision\`, the keys that changed later as \`conflicts\`, ${reverted}`,
   rollback: `\`targetRevision\`, ${reverted}`,
   export:
     'the [export](../guides/import-export.md#export-files) or, with `--output`, one object per line and event: `path`, `state` and `revision`. The state is `updated`, `unchanged` or `reloaded`. After a failure it is `kept` or `reload-failed`, with `error` and `output` instead of the revision',
-  import: `the numbers \`added\`, \`changed\`, \`deleted\` and \`unchanged\`, \`dryRun\`, any \`skipped\` keys of clients, and the \`revision\` written. \`--wait\` adds \`wait\`, with the output of \`instances\`. Also \`undo\` with its commands, any \`editCount\` and \`adopted\`, and ${changes}.
+  import: `the numbers \`added\`, \`changed\`, \`deleted\` and \`unchanged\`, \`dryRun\`, any \`skipped\` keys of clients, and the \`revision\` written. \`--wait\` adds \`wait\`, with the output of \`instances\`. Also \`undo\` with its commands, any \`editCount\`, \`adopted\` and \`adoptedRevision\`, \`rejected\` if \`--keep-edits\` prevents the import, and ${changes}.
 Each of the \`edits\` and \`possibleEdits\` that it replaces has \`key\`, \`revision\`, \`time\`, \`kind\`, \`author\`, \`address\` and \`reason\`. Except in a dry run, these lists stop at 100 entries, and \`truncated\` is set`,
   instances: `\`revision\`, \`instances\`, \`disappeared\`, the \`skipped\` reports with their \`key\` and \`problem\`, \`rollouts\` and \`rejections\` if there are any, and the revisions \`lifted\` with \`--retry\` or \`promoted\` with \`--promote\`.
 An instance has \`key\`, \`host\`, \`pid\`, \`state\`, \`prefixes\`, \`revision\`, \`undo\` and \`rejected\`, with its \`revision\`, \`key\`, \`reason\` and \`cause\`.

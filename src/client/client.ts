@@ -285,7 +285,7 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     return history(this.#context, target, options)
   }
 
-  /** Yields each new revision of a key or prefix in order, without leased keys and rollout state. */
+  /** Yields each new revision of a key, prefix or `folder/`, without leased keys and rollout state. */
   followHistory(
     target: string | { readonly prefix: string },
     options?: FollowHistoryOptions,
