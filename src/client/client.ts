@@ -2,7 +2,8 @@ import '../base/runtime/missing-globals.js'
 import { type CancelSignal, CancelSource } from '../base/async/cancel-signal.js'
 import type { MetastoreError } from '../base/errors/errors.js'
 import { Config, type ConfigOptions } from '../settings/config/config.js'
-import { type Event, EventType, type KeyValue } from '../wire/index.js'
+import type { KeyValue } from '../wire/index.js'
+import { type Change, type WatchOptions, watchChanges } from './changes.js'
 import { untilClosed } from './closing.js'
 import {
   defaultTtlSeconds,
@@ -11,7 +12,6 @@ import {
   type RetryOptions,
   readFirst,
   type StoreCalls,
-  Watch,
 } from './concurrency/index.js'
 import {
   type ClientCallOptions,
@@ -50,7 +50,6 @@ import {
   rollback,
 } from './history.js'
 import type { PointInTime } from './history-calls.js'
-import type { KeyRange } from './keys.js'
 import { grantLease, type Lease, type LeaseOptions } from './lease.js'
 import { callListener } from './listeners.js'
 import { LiveMap, type LiveOptions } from './live/live.js'
@@ -90,38 +89,6 @@ import {
   type WithPrevious,
   type WriteOptions,
 } from './writes.js'
-
-/** A watch event. */
-export type Change<Value> =
-  | {
-      readonly type: 'put'
-      readonly key: string
-      readonly value: Value
-      /** The revision of the change. */
-      readonly revision: number
-      /** See {@link WatchOptions.previous}. */
-      readonly previous?: Entry<Value> | undefined
-    }
-  | {
-      readonly type: 'delete'
-      readonly key: string
-      readonly value: undefined
-      readonly revision: number
-      /** See {@link WatchOptions.previous}. */
-      readonly previous?: Entry<Value> | undefined
-    }
-
-export interface WatchOptions extends MalformedValueOptions {
-  /** The revision to start from, which can be a past one. Defaults to the next revision. */
-  readonly from?: number | undefined
-  /**
-   * Adds the key's `previous` entry to each change. It is undefined if the key is new, or that
-   * version is malformed or compacted.
-   */
-  readonly previous?: boolean | undefined
-  /** Aborting stops the iteration. */
-  readonly signal?: CancelSignal | undefined
-}
 
 export interface LockOptions {
   /**
@@ -351,12 +318,12 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
    * applies backpressure to the server.
    */
   watch(prefix: string, options?: WatchOptions): Subscription<Change<Value>> {
-    return this.#watch(this.#context.keys.range(prefix), options)
+    return watchChanges(this.#context, this.#context.keys.range(prefix), options)
   }
 
   /** Like {@link watch}, for a single key. */
   watchKey(key: string, options?: WatchOptions): Subscription<Change<Value>> {
-    return this.#watch({ key: this.#context.keys.encode(key) }, options)
+    return watchChanges(this.#context, { key: this.#context.keys.encode(key) }, options)
   }
 
   /** Grants a lease and keeps it alive until it is revoked or lost. */
@@ -517,25 +484,6 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     return this.close()
   }
 
-  #watch(range: KeyRange, options: WatchOptions = {}): Subscription<Change<Value>> {
-    checkOptions(options, 'from', 'previous', 'onError', 'signal')
-    const { from, previous = false, signal } = options
-    const watch = new Watch(this.#calls, { ...range, startRevision: from ?? 0, prevKv: previous })
-    const { clock, processRef } = this.#context.connection
-    const stop = (): void => watch.close()
-    return new Subscription(this.#changesOf(watch, options), { stop, clock, processRef, signal })
-  }
-
-  async *#changesOf(watch: Watch, options: WatchOptions): AsyncGenerator<Change<Value>, void> {
-    for (let events = await watch.next(); events !== undefined; events = await watch.next()) {
-      for (const event of events) {
-        const change = await this.#changeOf(event, options)
-        if (change === undefined) continue
-        yield options.previous ? { ...change, previous: await this.#previousOf(event) } : change
-      }
-    }
-  }
-
   async *#valuesOf(
     firsts: AsyncIterable<KeyValue>,
     options: MalformedValueOptions,
@@ -572,23 +520,6 @@ export class Client<Value = string, Input = Value> implements AsyncDisposable {
     const waiter = { ...request, calls, clock, wasReached, onRetry, observer }
     const acquired = untilClosed(closing, signal, (signal) => acquire({ ...waiter, signal }))
     return processRef.during(acquired.finally(() => observer.stop()))
-  }
-
-  async #previousOf({ prevKv }: Event): Promise<Entry<Value> | undefined> {
-    // A malformed value must not hide the change that repairs it.
-    return prevKv && this.#context.entryOrReport(prevKv, { onError: () => {} })
-  }
-
-  /** Returns undefined for a malformed value that was reported. */
-  async #changeOf(
-    { type, kv }: Event,
-    options: MalformedValueOptions,
-  ): Promise<Change<Value> | undefined> {
-    const key = this.#context.keys.decode(kv.key)
-    const revision = kv.modRevision
-    if (type !== EventType.PUT) return { type: 'delete', key, value: undefined, revision }
-    const entry = await this.#context.entryOrReport(kv, options)
-    return entry && { type: 'put', key, value: entry.value, revision }
   }
 }
 

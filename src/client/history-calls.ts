@@ -3,6 +3,7 @@ import { hasCode, MetastoreError } from '../base/errors/errors.js'
 import { type Bound, type Period, parseBound, periodFault } from '../base/time/period.js'
 import { type PointInTime as ParsedPoint, parsePointInTime } from '../base/time/point-in-time.js'
 import { HistoryService } from '../wire/generated/services.js'
+import type { ListHistoryRequest, ListHistoryResponse } from '../wire/index.js'
 import { methodRows } from '../wire/methods.js'
 import type { ClientCallOptions, ClientConnection } from './context.js'
 import type { Method, RpcOptions } from './transport/rpc.js'
@@ -32,6 +33,21 @@ export async function callHistory<Request, Response>(
       { cause: error },
     )
   }
+}
+
+/**
+ * Yields the pages of History.List, newest first. A page can be empty without being the last.
+ * @param list Adds its filter to the cursor, and requests one page.
+ */
+export async function* historyPages(
+  list: (cursor: Pick<ListHistoryRequest, 'before' | 'resumeAt'>) => Promise<ListHistoryResponse>,
+): AsyncGenerator<ListHistoryResponse, void> {
+  let cursor = { before: 0, resumeAt: 0 }
+  do {
+    const page = await list(cursor)
+    yield page
+    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
+  } while (cursor.before > 0)
 }
 
 /**

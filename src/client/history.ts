@@ -16,6 +16,7 @@ import {
 import type { ClientCallOptions, ClientContext, Entry, MalformedValueOptions } from './context.js'
 import {
   callHistory,
+  historyPages,
   type PointInTime,
   parsePeriod,
   parsePoint,
@@ -191,13 +192,14 @@ async function* readHistory<Value>(
   options: HistoryOptions,
 ): AsyncGenerator<HistoryEntry<Value>, void> {
   const { signal } = options
-  // Many loops stop after the newest few changes, so the first page is small.
-  let cursor = { before: 0, resumeAt: 0, limit: 100 }
-  do {
-    const request = { ...filter, ...cursor }
-    const page = await context.run(() =>
+  const pages = historyPages((cursor) => {
+    // Many loops stop after the newest few changes, so the first page is small.
+    const request = { ...filter, ...cursor, limit: cursor.before === 0 ? 100 : pageSize }
+    return context.run(() =>
       callHistory(context.connection, HistoryService.list, request, { signal }),
     )
+  })
+  for await (const page of pages) {
     const infos = new Map(page.infos.map((info) => [info.revision, info]))
     for (const { type, kv } of page.events) {
       const turn = turnIfDue(context.connection.clock)
@@ -213,8 +215,7 @@ async function* readHistory<Value>(
       const entry = await context.entryOrReport(kv, options)
       if (entry !== undefined) yield { type: 'put', key, value: entry.value, ...info }
     }
-    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt, limit: pageSize }
-  } while (cursor.before !== 0)
+  }
 }
 
 export async function lastChange(

@@ -2,12 +2,11 @@ export type { ArchiveSummary } from '../domain/problems/archive-summary.js'
 export type { Problem } from '../domain/problems/kinds.js'
 export type { Config, ConfigChange, ConfigOptions } from '../settings/config/config.js'
 export type { RollingConfigOptions } from '../settings/config/rolling-options.js'
+export type { Change, WatchOptions } from './changes.js'
 export {
-  type Change,
   type Client,
   type LockOptions,
   textClient,
-  type WatchOptions,
 } from './client.js'
 export { Closing } from './closing.js'
 export { callsAs, readPages, type StoreCalls, Watch } from './concurrency/index.js'
@@ -36,7 +35,7 @@ export type {
   RollbackResult,
 } from './history.js'
 export { infoOf } from './history.js'
-export { callHistory, type PointInTime, revisionOf } from './history-calls.js'
+export { callHistory, historyPages, type PointInTime, revisionOf } from './history-calls.js'
 export type { KeyError } from './key-error.js'
 export type { Lease, LeaseOptions } from './lease.js'
 export {

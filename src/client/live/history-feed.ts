@@ -6,7 +6,7 @@ import type { Event, ListHistoryRequest, RevisionInfo } from '../../wire/index.j
 import { Retries } from '../concurrency/index.js'
 import type { ClientConnection } from '../context.js'
 import { findSkipped } from '../find-skipped.js'
-import { callHistory } from '../history-calls.js'
+import { callHistory, historyPages } from '../history-calls.js'
 import { LiveFeed } from './live-feed.js'
 
 const checkIntervalMs = 1000
@@ -202,9 +202,10 @@ export class HistoryFeed {
     const span = { sinceRevision: first - 1, untilRevision: last, limit: pageSize }
     const revisions: FeedRevision[] = []
     let bytes = 0
-    let cursor = { before: 0, resumeAt: 0 }
-    do {
-      const page = await this.#list({ ...this.#filter, ...span, ...cursor }, signal)
+    const pages = historyPages((cursor) =>
+      this.#list({ ...this.#filter, ...span, ...cursor }, signal),
+    )
+    for await (const page of pages) {
       const infos = new Map(page.infos.map((info) => [info.revision, info]))
       for (const event of page.events) {
         const info = infos.get(event.kv.modRevision) as RevisionInfo
@@ -218,8 +219,7 @@ export class HistoryFeed {
         else revision.events.push(event)
         bytes += event.sizeBytes
       }
-      cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
-    } while (cursor.before > 0)
+    }
     // A list silently leaves out what has been compacted. The next watch finds out how much that is.
     if (!(await this.#isRetained(first, signal))) throw new MetastoreError('request-canceled')
     return revisions.reverse()

@@ -1,8 +1,6 @@
 import { configurationError } from '../../../base/errors/errors.js'
-import { callHistory, type RemoteStore } from '../../../client/index.js'
 import { isHiddenRecord } from '../../../domain/keys/client-keys.js'
 import { spaceProblem } from '../../../transfer/keys/prefix-rule.js'
-import { HistoryService } from '../../../wire/generated/services.js'
 import { ListHistoryRequest, type ListHistoryResponse, RevisionInfo } from '../../../wire/index.js'
 import { KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
@@ -15,7 +13,7 @@ import { withStore } from '../shared/client-flags.js'
 import { follow } from './follow-command.js'
 import { findGaps, type Listing } from './history-gaps.js'
 import { describeEvent, describeRevision, jsonOfEvent, jsonOfInfo } from './history-printing.js'
-import { findRange, possibleRanges } from './history-scope.js'
+import { findRange, livePages, possibleRanges } from './history-scope.js'
 
 const pageSize = 1000
 
@@ -48,7 +46,8 @@ export async function runHistory(
   return withStore(command, process, async (store) => {
     const request = ListHistoryRequest.create({ ...filter, ...(await findRange(store, ranges)) })
     if (command.flags.follow) return follow(command, process, store, request)
-    const listing = await print(pagesOf(store, request, limit))
+    const paged = { ...request, limit: Math.min(limit, pageSize) }
+    const listing = await print(livePages(store, paged))
     const gaps = await findGaps(store, request, {
       ...listing,
       passedOverKey: request.rangeEnd.length > 0 ? ranges[1]?.key : undefined,
@@ -124,18 +123,4 @@ function filterOf(command: Subcommand<'history'>): ListHistoryRequest {
     else request[`${bound}TimeMs`] = point.timeMs
   }
   return request
-}
-
-async function* pagesOf(
-  store: RemoteStore,
-  request: ListHistoryRequest,
-  limit: number,
-): AsyncGenerator<ListHistoryResponse> {
-  let cursor = { before: 0, resumeAt: 0 }
-  do {
-    const next = { ...request, ...cursor, limit: Math.min(limit, pageSize) }
-    const page = await callHistory({ rpc: store }, HistoryService.list, next, {})
-    yield page
-    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
-  } while (cursor.before > 0)
 }

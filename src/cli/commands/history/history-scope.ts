@@ -3,9 +3,10 @@
 import { rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError, hasCode } from '../../../base/errors/errors.js'
-import { callHistory, type RemoteStore } from '../../../client/index.js'
+import { callHistory, historyPages, type RemoteStore } from '../../../client/index.js'
 import { folderOf, namesOneKey } from '../../../transfer/keys/prefix-rule.js'
 import { HistoryService } from '../../../wire/generated/services.js'
+import type { ListHistoryRequest, ListHistoryResponse } from '../../../wire/index.js'
 import { selectionOf } from '../../parsing/request-flags.js'
 import type { Subcommand } from '../../parsing/subcommands.js'
 import type { Scope } from './diff-scope.js'
@@ -73,12 +74,15 @@ export async function hasLiveKeys(
 ): Promise<boolean> {
   const request = { ...range, limit: 1, keysOnly: true }
   if (when === 'now') return (await store.range(request)).kvs.length > 0
-  let cursor = { before: 0, resumeAt: 0 }
-  do {
-    const next = { ...request, ...cursor }
-    const page = await callHistory({ rpc: store }, HistoryService.list, next, {})
-    if (page.events.length > 0) return true
-    cursor = { before: page.nextBefore, resumeAt: page.nextResumeAt }
-  } while (cursor.before > 0)
+  for await (const { events } of livePages(store, request)) if (events.length > 0) return true
   return false
+}
+
+export function livePages(
+  store: RemoteStore,
+  request: Partial<ListHistoryRequest>,
+): AsyncIterable<ListHistoryResponse> {
+  return historyPages((cursor) =>
+    callHistory({ rpc: store }, HistoryService.list, { ...request, ...cursor }, {}),
+  )
 }
