@@ -18,7 +18,6 @@ import { Command, Stamp } from '../../src/wire/index.js'
 import { collect } from '../store/backup/memory-file.js'
 
 export const noPause = async () => {}
-const origin = { timeline: 'a'.repeat(16), writer: 'b'.repeat(16), clusterId: 'c' }
 
 export function at(timeMs: number, command: Command, stamp: Partial<Stamp> = {}): Command {
   return Command.create({ ...command, stamp: Stamp.create({ timeMs, author: 'ann', ...stamp }) })
@@ -37,12 +36,14 @@ export class ArchivedState {
   private constructor(
     readonly target: Target,
     readonly state: KeyValueState,
+    readonly origin: { timeline: string; writer: string; clusterId: string },
   ) {
     this.#after = this.position
   }
 
-  static async open(target: Target): Promise<ArchivedState> {
-    const archived = new ArchivedState(target, await KeyValueState.open(new MemoryEngine()))
+  static async open(target: Target, timeline = 'a'.repeat(16)): Promise<ArchivedState> {
+    const origin = { timeline, writer: 'b'.repeat(16), clusterId: 'c' }
+    const archived = new ArchivedState(target, await KeyValueState.open(new MemoryEngine()), origin)
     await archived.#put(encodeRun({ ...origin, member: 'old', after: archived.position }))
     return archived
   }
@@ -71,23 +72,23 @@ export class ArchivedState {
   async segment(...commands: Command[]): Promise<string> {
     await this.apply(...commands)
     const [entries, hashes] = [this.#entries.splice(0), this.hashes.splice(0)]
-    const run = { ...origin, afterIndex: 0 }
+    const run = { ...this.origin, afterIndex: 0 }
     const segment = { run, after: this.#after, last: this.position, entries, hashes }
     this.#after = segment.last
     return this.#put(await encodeSegment(segment, compressInline))
   }
 
-  /** Returns the snapshot's name. */
-  async base(): Promise<string> {
+  /** Returns the snapshot's name. The first date of a timeline counts as its start. */
+  async base(dateMs = 1000 * this.#bases++): Promise<string> {
     const contents = this.state.capture(noPause)
     const { pieces } = await encodeSnapshot(contents, { ...contents, members: [] })
     const database = Buffer.concat(await collect(pieces))
     const digest = createHash('sha256').update(database).digest()
-    const snapshot = snapshotName(1000 * this.#bases++)
+    const snapshot = snapshotName(dateMs)
     await this.target.put(snapshot, Buffer.concat([database, digest]))
     const hashes = [await this.hashAll()]
     const file = { snapshot, sizeBytes: database.length + 32, sha256: digest.toString('hex') }
-    const manifest = { ...origin, ...file, position: this.position, hashes }
+    const manifest = { ...this.origin, ...file, position: this.position, hashes }
     await this.#put(encodeBase(manifest, await contents.applyState()))
     contents.close()
     return snapshot

@@ -76,12 +76,12 @@ function describeReach(
   const isOldest = start.revision <= 1 || !(isComplete || isLimited)
   const reach = `${isOldest ? 'begins at' : 'reaches back to at least'} ${describePosition(start)}`
   const notes = [`the backup's history ${reach}, and ${end}`]
-  if (!isOldest) return notes
   if (!isComplete && !isLimited) {
     notes.push(
       'warning: of the earlier changes, at most the last put of each surviving key is listed',
     )
   }
+  // Changes that a restore gave up are only in another timeline, whatever the period.
   const others = timelines.filter((each) => each !== timeline).map(({ id }) => id)
   if (others.length > 0) {
     notes.push(

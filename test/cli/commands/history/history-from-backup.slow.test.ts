@@ -1,6 +1,11 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import {
+  timelineLineageKey,
+  writeCurrent,
+  writeLineage,
+} from '../../../../src/archive/format/index.js'
 import { openTarget } from '../../../../src/archive/target/index.js'
 import { rangeOf } from '../../../../src/base/encoding/bytes.js'
 import {
@@ -147,4 +152,35 @@ test('keeps the order of revisions that span pages', async () => {
   expect(changes.map(({ revision, key }) => `${revision} ${key}`)).toEqual(
     [4, 3, 2].flatMap((revision) => keys.map((key) => `${revision} ${key}`)),
   )
+})
+
+test('reads the latest timeline, or that of --until or --timeline, and names the others', async () => {
+  const { url, archived: old, list } = await open()
+  const write = (minute: number, key: string) =>
+    at(timeOf(minute), Command.create({ put: putOf(key) }))
+  await old.base()
+  await old.segment(write(2, 'app/kept'), write(3, 'app/lost'))
+  const restored = await ArchivedState.open(await openTarget(url), 'd'.repeat(16))
+  await restored.segment(write(2, 'app/kept'), write(10, 'app/new'), compaction(3))
+  await restored.base(timeOf(10))
+  await restored.segment(write(11, 'app/newer'))
+  const { timeline } = restored.origin
+  const parent = old.origin.timeline
+  await writeCurrent(old.target, { timeline, passedOver: [parent] })
+  const lineage = { parent, supersedes: [parent], startMs: timeOf(10) }
+  await writeLineage(old.target, timelineLineageKey(timeline), lineage)
+  for (const [words, keys, other] of [
+    ['', ['app/newer', 'app/new', 'app/kept'], 'a'],
+    [' --since 3', ['app/newer'], 'a'],
+    [' --limit 1', ['app/newer'], 'a'],
+    [' --timeline aaaa', ['app/lost', 'app/kept'], 'd'],
+    [' --until 2026-01-01T00:02Z', ['app/kept'], 'd'],
+  ] as const) {
+    const { changes, err } = await list(`app/${words}`)
+    expect(
+      changes.map(({ key }) => key),
+      words,
+    ).toEqual(keys)
+    expect(err, words).toContain(`add --timeline with one of: ${other.repeat(16)}`)
+  }
 })
