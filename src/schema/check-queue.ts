@@ -17,6 +17,8 @@ export interface QueuedCheck {
   readonly client: ClientId
   /** It is too large or too slow for the spare thread. */
   readonly needsMain: boolean
+  /** The thread that has its settings, for as long as it waits for that one. */
+  readonly home?: ThreadRole | undefined
 }
 
 interface Usage {
@@ -68,13 +70,13 @@ export class CheckQueue<Check extends QueuedCheck> {
   }
 
   /** The lowest runs first. Infinity if the thread may not run the check now. */
-  #rankOf({ prefix, client, needsMain }: Check, role: ThreadRole): number {
-    if (this.#running.has(prefix)) return Number.POSITIVE_INFINITY
+  #rankOf({ prefix, client, needsMain, home }: Check, role: ThreadRole): number {
     const ofPrefix = this.#byPrefix.get(prefix)
+    const onlyRole = needsMain || (ofPrefix?.lastMs ?? 0) >= slowCheckMs ? 'main' : home
+    if (this.#running.has(prefix) || (onlyRole ?? role) !== role) return Number.POSITIVE_INFINITY
     const ofUser = this.#recentMs(this.#byIdentity.get(identityOf(client)))
     // Usage decays while a check waits, so none starves.
     if (role === 'main') return ofUser + this.#recentMs(ofPrefix)
-    if (needsMain || (ofPrefix?.lastMs ?? 0) >= slowCheckMs) return Number.POSITIVE_INFINITY
     return ofUser + (ofPrefix?.lastMs ?? slowCheckMs)
   }
 

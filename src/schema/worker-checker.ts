@@ -2,9 +2,10 @@ import { abortable } from '../base/async/cancel-signal.js'
 import type { Claimant } from '../base/budgets/fair-budget.js'
 import { programClient } from '../base/budgets/fair-queue.js'
 import { packagePath } from '../base/disk/package-files.js'
+import type { ByteString } from '../base/encoding/bytes.js'
 import { MetastoreError } from '../base/errors/errors.js'
 import { type Clock, systemClock, type Timer } from '../base/time/clock.js'
-import { schemaCheckMs } from '../domain/rules/rule-limits.js'
+import { ruleLimits, schemaCheckMs } from '../domain/rules/rule-limits.js'
 import type {
   SchemaCheck,
   SchemaChecker,
@@ -19,11 +20,14 @@ import { leastHeapBytesOf } from './heap-estimate.js'
 import { divideMemory, type ThreadMemory } from './thread-memory.js'
 
 const idleMs = 60_000
+/** A recheck waits this long for the thread that has its settings. The other must read them all. */
+const homeWaitMs = 100
 
 interface Job extends QueuedCheck, PromiseWithResolvers<SchemaVerdict | undefined> {
   readonly request: WorkerRequest
   readonly signal: Claimant['signal']
   needsMain: boolean
+  home: ThreadRole | undefined
 }
 
 /** The place of one thread. */
@@ -33,8 +37,6 @@ interface Slot {
   thread?: CheckThread
   job?: Job | undefined
   idleTimer?: Timer
-  /** Its thread probably still has the settings under this prefix. */
-  lastPrefix?: string
 }
 
 /**
@@ -55,6 +57,8 @@ class WorkerChecker implements SchemaChecker {
   readonly #queue: CheckQueue<Job>
   readonly #main: Slot
   readonly #spare: Slot
+  /** The thread that last got a prefix's settings to keep. Least recently used first. */
+  readonly #keepers = new Map<ByteString, CheckThread>()
   #isClosed = false
 
   constructor(memory: SchemaMemory, clock: Clock, script: string) {
@@ -86,19 +90,22 @@ class WorkerChecker implements SchemaChecker {
       if ('baseId' in request) return undefined
       throw this.#outOfMemory(request)
     }
-    const job = {
+    const job: Job = {
       ...Promise.withResolvers<SchemaVerdict | undefined>(),
       request,
       prefix: request.prefix,
       client,
       signal,
       needsMain: bytes > this.#spare.memory.roomBytes,
+      home: 'baseId' in request ? this.#homeOf(request.prefix) : undefined,
     }
     this.#queue.waiting.add(job)
     this.#dispatch()
+    const homeTimer = this.#limitHomeWait(job)
     try {
       return await abortable(job.promise, signal)
     } finally {
+      homeTimer?.cancel()
       this.#queue.waiting.delete(job)
     }
   }
@@ -121,12 +128,29 @@ class WorkerChecker implements SchemaChecker {
     await this.freeMemory()
   }
 
+  #homeOf(prefix: ByteString): ThreadRole | undefined {
+    const keeper = this.#keepers.get(prefix)
+    if (keeper === undefined || keeper.isStopped) return undefined
+    return keeper === this.#main.thread ? 'main' : 'spare'
+  }
+
+  #limitHomeWait(job: Job): Timer | undefined {
+    if (job.home === undefined || !this.#queue.waiting.has(job)) return undefined
+    return this.#clock.schedule(homeWaitMs, () => {
+      job.home = undefined
+      this.#dispatch()
+    })
+  }
+
+  #rememberKeeper(prefix: ByteString, thread: CheckThread): void {
+    this.#keepers.delete(prefix)
+    this.#keepers.set(prefix, thread)
+    const [oldest = ''] = this.#keepers.keys()
+    if (this.#keepers.size > ruleLimits.prefixes) this.#keepers.delete(oldest)
+  }
+
   #dispatch(): void {
-    const main = this.#main
-    const spare = this.#spare
-    const isReturning =
-      spare.thread?.isStopped === false && this.#queue.next('spare')?.prefix === spare.lastPrefix
-    for (const slot of isReturning ? [spare, main] : [main, spare]) {
+    for (const slot of [this.#main, this.#spare]) {
       const job = slot.job === undefined ? this.#queue.next(slot.role) : undefined
       if (job !== undefined) void this.#run(slot, job)
     }
@@ -136,7 +160,6 @@ class WorkerChecker implements SchemaChecker {
     this.#queue.start(job)
     slot.idleTimer?.cancel()
     slot.job = job
-    slot.lastPrefix = job.prefix
     const outcome = await this.#checkIn(slot, job).catch(
       ({ code, name }: NodeJS.ErrnoException): CheckOutcome => {
         const problem = `the validator's thread cannot start (${code ?? name})`
@@ -148,6 +171,7 @@ class WorkerChecker implements SchemaChecker {
     slot.job = undefined
     if (thread?.isStopped === false) {
       slot.idleTimer = this.#clock.schedule(idleMs, () => void thread.stop())
+      if (job.request.id !== undefined) this.#rememberKeeper(job.prefix, thread)
     }
     this.#queue.finish(job, outcome.cpuMs)
     this.#settle(job, outcome, slot.role)

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { connectionOf } from '../../src/base/budgets/fair-queue.js'
-import { CheckQueue, type QueuedCheck } from '../../src/schema/check-queue.js'
+import { CheckQueue, type QueuedCheck, type ThreadRole } from '../../src/schema/check-queue.js'
 import { FakeClock } from '../support/fake-clock.js'
 
 function start() {
   const clock = new FakeClock()
   const queue = new CheckQueue<QueuedCheck>(clock)
-  const add = (prefix: string, user: string, needsMain = false) => {
-    const check = { prefix, client: connectionOf(user, prefix), needsMain }
+  const add = (prefix: string, user: string, needsMain = false, home?: ThreadRole) => {
+    const check = { prefix, client: connectionOf(user, prefix), needsMain, home }
     queue.waiting.add(check)
     return check
   }
@@ -44,6 +44,16 @@ test('slow and large checks stay off the spare thread, until the prefix is quick
   expect(next()).toEqual(['large/', undefined])
   run('slow/', 'ann', 399)
   expect(next()).toEqual(['large/', 'slow/'])
+})
+
+test('a check waits for the thread that has its settings, unless it is too slow for that one', () => {
+  const { add, run, next } = start()
+  add('a/', 'ann', false, 'spare')
+  expect(next()).toEqual([undefined, 'a/'])
+  run('a/', 'ann', 400)
+  expect(next()).toEqual(['a/', undefined])
+  add('b/', 'bob', false, 'main')
+  expect(next()).toEqual(['b/', undefined])
 })
 
 test('a slow prefix does not starve behind a busy one', async () => {

@@ -50,6 +50,31 @@ test('a thread keeps the settings for a recheck until it stops', async () => {
   expect(await recheck(2)).toBeUndefined()
 })
 
+test('busy prefixes keep their threads', async () => {
+  const { checker } = start()
+  const counts = ['a/', 'b/', 'c/'].map(async (prefix) => {
+    const verdicts = [(await checker.check({ ...quick(prefix), id: 0 })).count]
+    for (let id = 1; id < 20; id++) {
+      const recheck = { ...quick(prefix), baseId: id - 1, id, edits: new Map() }
+      verdicts.push((await checker.recheck(recheck))?.count)
+    }
+    return verdicts
+  })
+  expect((await Promise.all(counts)).flat()).toEqual(Array(60).fill(1))
+})
+
+test('a recheck leaves a thread that is busy for 100 ms', async () => {
+  const { clock, checker, check } = start()
+  await checker.check({ ...quick('p/'), id: 1 })
+  const blocker = check(slow('slow/'))
+  const recheck = checker.recheck({ ...quick('p/'), baseId: 1, id: 2, edits: new Map() })
+  await clock.advance(99)
+  // The spare thread would have run the recheck first.
+  expect(await Promise.race([recheck, check(quick('other/'))])).toBe(1)
+  await clock.advance(1)
+  expect(await Promise.race([blocker, recheck])).toBeUndefined()
+})
+
 test('a slow pattern fails after 6 s at most, and holds one thread even if its callers leave', async () => {
   const { clock, check, untilTimers } = start()
   const [first, waiting] = [new CancelSource(), new CancelSource()]
