@@ -17,8 +17,9 @@ export async function compileBundle(
   {
     name = files[0]?.name ?? '',
     reserve,
+    retain,
     isNew,
-  }: Partial<Pick<SchemaSource, 'name' | 'reserve' | 'isNew'>> = {},
+  }: Partial<Pick<SchemaSource, 'name' | 'reserve' | 'retain' | 'isNew'>> = {},
 ): Promise<ValidateFunction> {
   const rootPath = (files[0]?.name ?? '').split('/').map(encodeURIComponent).join('/')
   const read = async ({ pathname }: URL): Promise<unknown> => {
@@ -40,6 +41,7 @@ export async function compileBundle(
       expands,
       exactFormats,
       reserve,
+      retain,
       isNew,
       warn() {},
     })

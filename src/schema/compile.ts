@@ -18,12 +18,14 @@ import { useDeferredValues } from './deferring-keywords.js'
 import { ErrorList, useErrorList } from './error-list.js'
 import { useExactFormats } from './formats/exact-formats.js'
 import { multipleOf } from './multiple-of.js'
-import { patternCompiler } from './patterns.js'
+import { heapBytesOfPattern, patternCompiler } from './patterns.js'
 import { useExactValues } from './value-keywords.js'
 
 const maxFiles = 1000
 /** Generated code is copied a few times, each in one allocation, and then compiled. */
 const heapBytesPerCodeChar = 4
+/** An Ajv instance with its compiled meta-schema. */
+const instanceBytes = 128 * 1024
 
 const cycleProblem =
   'a $ref leads back to itself without descending into a property or an item; remove the cycle'
@@ -67,6 +69,8 @@ export interface SchemaSource {
   readonly exactFormats?: boolean | undefined
   /** Announces a large allocation, and throws to prevent it. */
   readonly reserve?: ((bytes: number) => void) | undefined
+  /** Gets estimates of the heap that the validator keeps, apart from its documents. */
+  readonly retain?: ((bytes: number) => void) | undefined
 }
 
 /** @throws an error that names the source, as does the returned function */
@@ -74,6 +78,13 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   const { name, root } = source
   const files = new SchemaFiles(source)
   const warnings = new Set<string>()
+  const compilePattern = patternCompiler(source.reserve)
+  // Set once the meta-schema is compiled, which is part of `instanceBytes`.
+  let retain: SchemaSource['retain']
+  const regExp: typeof compilePattern = (pattern, flags) => {
+    retain?.(heapBytesOfPattern(pattern))
+    return compilePattern(pattern, flags)
+  }
   const options: Options = {
     // A stored schema may have unknown keywords. `admit` is strict with a new one.
     strict: false,
@@ -84,9 +95,10 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
     code: {
       // Optimizing the generated code takes longer than it saves.
       optimize: false,
-      regExp: Object.assign(patternCompiler(source.reserve), { code: 'RegExp' }),
+      regExp: Object.assign(regExp, { code: 'RegExp' }),
       process(code) {
         source.reserve?.(code.length * heapBytesPerCodeChar)
+        retain?.(code.length * heapBytesPerCodeChar)
         return useErrorList(code)
       },
     },
@@ -96,6 +108,8 @@ export async function compileSchema(source: SchemaSource): Promise<ValidateFunct
   try {
     const { $schema, ...schema } = await files.read(root)
     const { ajv, draft } = validatorFor($schema, schema, options, source.ambiguousIn?.(root))
+    retain = source.retain
+    retain?.(instanceBytes)
     useExactValues(extend(ajv))
     if (source.exactFormats) useExactFormats(ajv)
     if (source.expands) useDeferredValues(ajv)

@@ -8,41 +8,28 @@ import type {
   SchemaRecheck,
   SchemaVerdict,
 } from '../domain/rules/schema-checker.js'
-import { compileBundle } from './bundle.js'
 import { checkFailure } from './check-failure.js'
+import { CompiledSchemas } from './compiled-schemas.js'
 import { type HeapRoom, KeptSettings, unlimitedRoom } from './kept-settings.js'
 import { findViolations } from './schema-check.js'
 import type { SettingsTree } from './settings-tree.js'
 
-const maxCompiled = 32
 const maxRuleProblems = 3
 
 type Request = SchemaCheck | SchemaRecheck
 
 /** Checks on the calling thread, with no time limit, timer or I/O. For workers and simulations. */
 export function inlineChecker(room: HeapRoom = unlimitedRoom): SchemaChecker {
-  /** By digest, least recently used first. */
-  const compiled = new Map<string, ValidateFunction>()
+  const compiled = new CompiledSchemas(room)
   const kept = new KeptSettings(room)
   let isClosed = false
-
-  async function validatorOf({ schema, schemaDigest, isNew }: Request): Promise<ValidateFunction> {
-    const validate =
-      (isNew ? undefined : compiled.get(schemaDigest)) ??
-      (await compileBundle(schema, { reserve: room.reserve, isNew }).catch(rejectRule))
-    compiled.delete(schemaDigest)
-    compiled.set(schemaDigest, validate)
-    const [oldest = ''] = compiled.keys()
-    if (compiled.size > maxCompiled) compiled.delete(oldest)
-    return validate
-  }
 
   async function run<Verdict>(
     request: Request,
     { signal }: Claimant,
     judge: (validate: ValidateFunction) => Verdict,
   ): Promise<Verdict> {
-    const validate = await validatorOf(request)
+    const validate = await compiled.validatorOf(request, kept.heapBytes).catch(rejectRule)
     if (isClosed) throw new MetastoreError('server-stopped')
     if (signal?.aborted) throw signal.reason
     try {

@@ -40,6 +40,11 @@ export class KeptSettings {
     this.#room = room
   }
 
+  /** An estimate for all prefixes. */
+  get heapBytes(): number {
+    return this.#kept.values().reduce((sum, kept) => sum + kept.heapBytes, 0)
+  }
+
   /** @throws the error of {@link HeapRoom.reserve} */
   read(check: SchemaCheck): SettingsTree {
     const { prefix, id } = check
@@ -102,7 +107,7 @@ export class KeptSettings {
   /** Returns false if `bytes` do not fit even alone. */
   #makeRoom(bytes: number): boolean {
     const capacity = Math.min(this.#room.capacityBytes, maxKeptBytes)
-    let total = this.#kept.values().reduce((sum, kept) => sum + kept.heapBytes, bytes)
+    let total = this.heapBytes + bytes
     for (const [prefix, kept] of this.#kept) {
       if (total <= capacity) break
       this.#kept.delete(prefix)

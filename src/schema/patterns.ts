@@ -6,6 +6,8 @@ const maxStackBytes = 64 * 1024 * 1024
 const repeatedGroup = /\)[*+{]/
 /** Shorter text needs too little to matter. */
 const leastChars = 16 * 1024
+/** Machine code, which V8 generates for one-byte and for two-byte text. */
+const codeBytes = { pattern: 2048, char: 128, unicodeProperty: 32 * 1024 }
 
 interface Pattern {
   test(text: string): boolean
@@ -29,6 +31,14 @@ export function patternCompiler(
       toString: () => regExp.toString(),
     }
   }
+}
+
+/** Estimates the heap of a pattern that has been used. */
+export function heapBytesOfPattern(pattern: string): number {
+  const properties = pattern.match(/\\p\{/gi)?.length ?? 0
+  return (
+    codeBytes.pattern + pattern.length * codeBytes.char + properties * codeBytes.unicodeProperty
+  )
 }
 
 /** Unicode mode rejects needless escapes such as `\_`, which other validators accept. */

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import { inlineChecker } from '../../src/schema/inline-checker.js'
+import { unlimitedRoom } from '../../src/schema/kept-settings.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { checkOf } from './checks.js'
 
@@ -75,13 +76,42 @@ test('a value that overflows the stack fails the check', async () => {
   await expect(named(schema, { deep })).rejects.toMatchObject({ code: 'schema-check-failed' })
 })
 
-test('keeps the 32 most recently used schemas', async () => {
-  const checker = inlineChecker()
+/** `isCompiled` sends an invalid schema under a known digest, which only the cache can satisfy. */
+async function withSchemas(count: number, mebibytes: number) {
+  const checker = inlineChecker({ ...unlimitedRoom, capacityBytes: mebibytes * 2 ** 20 })
   const use = (digest: number, schema: unknown) =>
     checker.check({ ...checkOf(schema), schemaDigest: `${digest}` })
-  for (let digest = 0; digest < 32; digest++) await use(digest, { $schema })
-  await use(0, 'not compiled again')
+  const isCompiled = (digest: number) =>
+    use(digest, '{').then(
+      () => true,
+      () => false,
+    )
+  for (let digest = 0; digest < count; digest++) await use(digest, { $schema })
+  return { checker, use, isCompiled }
+}
+
+test('keeps the 32 most recently used schemas, however little room there is', async () => {
+  const { use, isCompiled } = await withSchemas(32, 1)
+  expect(await isCompiled(0)).toBe(true)
   await use(32, { $schema })
-  await use(0, 'not compiled again')
-  await expect(use(1, 'compiled again')).rejects.toThrow('not valid JSON')
+  expect([await isCompiled(0), await isCompiled(1)]).toEqual([true, false])
+})
+
+test('keeps more schemas in a quarter of the room, until settings need it', async () => {
+  const { checker, isCompiled } = await withSchemas(50, 24)
+  expect([await isCompiled(0), await isCompiled(5)]).toEqual([false, true])
+  const settings = { a: 'v'.repeat(20 * 2 ** 20) }
+  await checker.check({ ...checkOf({}, settings), schemaDigest: '49', id: 1 })
+  expect([await isCompiled(49), await isCompiled(10)]).toEqual([true, false])
+})
+
+test.each([
+  ['documents', { default: Array(20_000).fill({}) }],
+  ['code', { allOf: Array(400).fill({ minimum: 1 }) }],
+  ['patterns', { pattern: '\\p{L}'.repeat(40) }],
+])('the %s of a schema count towards the room', async (_, schema) => {
+  const { use, isCompiled } = await withSchemas(33, 18)
+  expect(await isCompiled(0)).toBe(true)
+  await use(33, { $schema, ...schema })
+  expect(await isCompiled(1)).toBe(false)
 })
