@@ -249,7 +249,7 @@ export class KeyIndex {
     this.#newestRevision = newestRevision
     for (const records of memory) this.records.adopt(records, (record) => this.#append(record))
     for (let at = 0; at < this.#leaves.length; at++) this.#renewDigests(at)
-    for (const leaf of this.#leaves) leaf.changedAt = newestRevision
+    for (const leaf of this.#leaves) leaf.changedAt = leaf.createdOrDeletedAt = newestRevision
   }
 
   /** Restores a deletion from a saved index. Call in deletion order. */
@@ -265,20 +265,18 @@ export class KeyIndex {
   }
 
   /**
-   * Counts the keys in the span at a revision. Only leaves that changed since then are examined,
-   * and it stops between leaves after `limit` such keys. `next` is the key to resume from.
+   * Counts the keys in the span at a revision. It examines the keys of a leaf without a known count,
+   * and stops between leaves after `limit` such keys. `next` is the key to resume from.
    */
   countAt(span: KeySpan, revision: number, limit: number): PartialCount {
     let count = 0
     let looked = 0
+    const existed = (record: number) => this.versionAt(record, revision) >= 0
     const next = this.visitLeaves(span, (leaf, from, to) => {
-      if (leaf.changedAt <= revision) count += leaf.countLive(this.records, from, to)
-      else if (looked >= limit) return false
-      else {
-        for (let slot = from; slot < to; slot++, looked++) {
-          if (this.versionAt(leaf.records[slot] as number, revision) >= 0) count++
-        }
-      }
+      const known = leaf.knownCount(this.records, from, to, revision)
+      if (known === undefined && looked >= limit) return false
+      if (known === undefined) looked += to - from
+      count += known ?? leaf.countPast(from, to, revision, existed)
       return true
     })
     return { count, next }
@@ -362,7 +360,7 @@ export class KeyIndex {
   #change(record: number, change: KeyChange): void {
     const { records } = this
     this.#changes++
-    if (records.createRevision(record) === 0) this.#countLive(record, 1)
+    if (records.createRevision(record) === 0) this.#countLive(record, 1, change.main)
     else this.#replace(record, change.main)
     records.change(record, change)
     this.attached.add(record)
@@ -375,7 +373,7 @@ export class KeyIndex {
     this.#changes++
     if (this.records.createRevision(record) > 0) {
       this.#replace(record, main)
-      this.#countLive(record, -1)
+      this.#countLive(record, -1, main)
     }
     this.#addTombstone(record, main, sub)
     this.records.change(record, deletionAt(main, sub))
@@ -401,7 +399,7 @@ export class KeyIndex {
     leaf.records[leaf.size++] = record
     if (!this.#isLive(record)) return
     this.#leafAt = at
-    this.#countLive(record, 1)
+    this.#countLive(record, 1, this.#newestRevision)
     this.#liveBytes += this.#cost(record)
     this.attached.add(record)
   }
@@ -422,8 +420,8 @@ export class KeyIndex {
     return versionCost(this.records.keyBytes(record), this.records.valueBytes(record))
   }
 
-  #countLive(record: number, difference: number): void {
-    ;(this.#leaves[this.#leafAt] as Leaf).liveCount += difference
+  #countLive(record: number, difference: number, main: number): void {
+    ;(this.#leaves[this.#leafAt] as Leaf).addLive(difference, main)
     this.#liveCount += difference
     this.#liveKeyBytes += difference * this.records.keyBytes(record)
   }
@@ -548,7 +546,7 @@ export class KeyIndex {
     next.records.set(leaf.records.subarray(kept))
     next.size = leafCapacity - kept
     next.liveCount = leaf.countLive(this.records, kept, leafCapacity)
-    next.changedAt = leaf.changedAt
+    next.inheritFrom(leaf)
     leaf.size = kept
     leaf.liveCount -= next.liveCount
     this.#addLeafAfter(this.#leafAt, next, isAtEnd ? record : (next.records[0] as number))
@@ -587,7 +585,7 @@ export class KeyIndex {
     leaf.records.set(next.records.subarray(0, next.size), leaf.size)
     leaf.size += next.size
     leaf.liveCount += next.liveCount
-    leaf.changedAt = Math.max(leaf.changedAt, next.changedAt)
+    leaf.inheritFrom(next)
     this.#leaves.splice(leafAt + 1, 1)
     this.#separators.removeAfter(leafAt)
     this.#renewDigests(leafAt)

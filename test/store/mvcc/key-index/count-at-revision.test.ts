@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { imageOf, restoreImage } from '../../../../src/store/mvcc/key-index/index-image.js'
 import { KeyIndex, type KeySpan } from '../../../../src/store/mvcc/key-index/key-index.js'
+import { maxPastCounts } from '../../../../src/store/mvcc/key-index/leaf.js'
 
 const all = { start: Buffer.alloc(0), end: undefined }
 
@@ -67,4 +68,45 @@ test('a count agrees with a walk at every revision, also in a restored index', (
       expect(countAt(restored, span, revision).count).toBe(walked)
     }
   }
+})
+
+test('a count at an earlier revision examines no key after updates alone', () => {
+  const index = new KeyIndex()
+  for (const main of [2, 3]) for (let key = 0; key < 1000; key++) put(index, key, main)
+  const examined = vi.spyOn(index, 'versionAt')
+  expect(countAt(index, { start: name(10), end: name(990) }, 2).count).toBe(980)
+  expect(examined).not.toHaveBeenCalled()
+})
+
+test('concurrent lists in pages examine each key at most twice, from whichever page they start', () => {
+  const index = new KeyIndex()
+  const [keys, pageKeys] = [10_000, 500]
+  const revisions = Array.from({ length: maxPastCounts }, (_, at) => 2 + at)
+  for (let key = 0; key < keys; key++) put(index, key, 2)
+  index.deleteSpan(all, 100, 0, keys, () => {})
+  let examined = 0
+  const versionAt = index.versionAt.bind(index)
+  index.versionAt = (record, revision) => {
+    examined++
+    return versionAt(record, revision)
+  }
+  for (let first = 0; first < keys; first += pageKeys) {
+    // Later lists have read their first pages on another member.
+    for (const revision of revisions.filter((each) => first >= (each - 2) * pageKeys)) {
+      const { count } = countAt(index, { start: name(first), end: undefined }, revision)
+      expect(count).toBe(keys - first)
+    }
+  }
+  expect(examined).toBeLessThan(2 * keys * revisions.length)
+})
+
+test('a leaf keeps the counts of a bounded number of revisions', () => {
+  const index = new KeyIndex()
+  put(index, 0, 100)
+  for (let revision = 0; revision <= maxPastCounts; revision++) countAt(index, all, revision)
+  const examined = vi.spyOn(index, 'versionAt')
+  countAt(index, all, 1)
+  expect(examined).not.toHaveBeenCalled()
+  countAt(index, all, 0)
+  expect(examined).toHaveBeenCalledOnce()
 })
