@@ -4,7 +4,7 @@ import type { MemoryBudget } from '../../base/budgets/memory-budget.js'
 import type { Caller } from '../../base/caller.js'
 import { type ByteString, prefixEnd, toByteString } from '../../base/encoding/bytes.js'
 import { hasCode, MetastoreError } from '../../base/errors/errors.js'
-import type { Clock } from '../../base/time/clock.js'
+import { type Clock, pause } from '../../base/time/clock.js'
 import type { RaftNode } from '../../consensus/driver/index.js'
 import { schemaBytesOf } from '../../domain/rules/schema-bytes.js'
 import type { SchemaChecker, SchemaVerdict } from '../../domain/rules/schema-checker.js'
@@ -30,6 +30,7 @@ import { permissionForRule } from '../mvcc/rules/change-rule.js'
 import { estimateCost } from '../proposal-rules/apply-cost.js'
 import type { ReplicatedState } from '../replicated-state.js'
 import { type Effect, effectOf } from './edited-settings.js'
+import { Holds, holdMsFor } from './holds.js'
 import { enclosingPrefixes, Lanes, type LaneWrite } from './lanes.js'
 import { onlyDeletedKey, Releases } from './releases.js'
 import { noValidator, violationError } from './rule-errors.js'
@@ -37,9 +38,11 @@ import { type PlannedCheck, SettingsChecks } from './settings-checks.js'
 import { Turns } from './turns.js'
 import { type QueuedWrite, WaitingRoom } from './waiting-room.js'
 import { WriteRates } from './write-rate.js'
-import { writtenKeys } from './written-keys.js'
+import { writesOnlyClientKeys, writtenKeys } from './written-keys.js'
 
 const maxAttempts = 20
+/** For the writes that were proposed before a hold began. Each lost race adds as much. */
+const settleMs = 20
 
 interface WriteOptions extends Claimant {
   readonly caller: Caller
@@ -57,6 +60,12 @@ interface Validation {
   /** Prefixes whose schemas are left for later. */
   readonly skipped?: readonly ByteString[]
   readonly passed?: WritePlan | undefined
+}
+
+interface Race<Response> {
+  /** Precedes each attempt. */
+  readonly wait: (lostRaces: number) => Promise<void>
+  readonly attempt: (holdAll: () => Promise<void>) => Promise<Response>
 }
 
 export interface RuleGateParts {
@@ -88,6 +97,7 @@ export class RuleGate {
   readonly #rates: WriteRates
   readonly #lanes: Lanes
   readonly #turns: Turns
+  readonly #holds: Holds
   readonly #releases: Releases
   readonly #checks: SettingsChecks
   readonly #paced = new WeakSet<Command>()
@@ -103,13 +113,15 @@ export class RuleGate {
     this.#rates = new WriteRates({ clock, room, rateOf })
     this.#lanes = new Lanes(room)
     this.#turns = new Turns(clock, memberId)
+    this.#holds = new Holds(clock, room)
     this.#releases = new Releases(state.keyValues)
     rules.onAttempt((attempt) => this.#turns.record(attempt))
+    rules.onSchemaAttempt((attempt) => this.#holds.record(attempt))
   }
 
   /** Whether the command must go through {@link pass}. Apply alone enforces a limit on bytes. */
   appliesTo(command: Command): boolean {
-    return this.#rulesOf(command).some(needsProposer)
+    return this.#rulesOf(command).some(needsProposer) || this.#holds.covers(command)
   }
 
   /** Whether the command has taken its tokens, so that a retry of its request needs none. */
@@ -137,7 +149,8 @@ export class RuleGate {
   }
 
   /**
-   * Submits a new schema if the stored settings match it.
+   * Submits a new schema if the stored settings match it. If a write comes first, the members hold
+   * back further ones for the next attempt.
    * @throws MetastoreError `invalid-rule`, and as {@link pass}
    */
   setSchema<Response>(
@@ -145,7 +158,7 @@ export class RuleGate {
     options: WriteOptions,
     submit: (change: ChangeRule) => Promise<Response>,
   ): Promise<Response> {
-    const { state, reads } = this.#parts
+    const { state, reads, clock } = this.#parts
     const { setSchema: schema } = request
     const prefix = toByteString(request.prefix)
     const schemaDigest = digestOfSchema(schema)
@@ -160,13 +173,20 @@ export class RuleGate {
         checks: [{ request: { prefix, schema, schemaDigest, settings, isNew: true } }] as const,
       }
     }
-    const submitted = this.#inLanes([prefix], { ...options, sizeBytes }, async () => {
+    const attempt = async () => {
+      const startMs = clock.nowMs()
       using held = await this.#checks.hold(read, options)
       const [{ request: check }] = held.checks
       const verdict = await this.#checkerOf(prefix).check(check, options)
       this.#requireValid({ prefix, verdict, isStored: true }, options)
-      return submit({ request, settingsDigest: digestOfSettings(check.settings) })
-    })
+      const settingsDigest = digestOfSettings(check.settings)
+      return submit({ request, settingsDigest, holdMs: holdMsFor(clock.nowMs() - startMs) })
+    }
+    // It waits for no member's turn, because that member's write may be waiting for it.
+    const wait = async (lostRaces: number) => {
+      if (lostRaces > 0) await pause(clock, settleMs * lostRaces, options.signal)
+    }
+    const submitted = this.#inLanes([prefix], { ...options, sizeBytes }, { wait, attempt })
     return abortable(submitted, options.signal, writeCanceledError)
   }
 
@@ -193,6 +213,7 @@ export class RuleGate {
     this.#rates.rejectWaiting(error)
     this.#lanes.rejectWaiting(error)
     this.#turns.clear()
+    this.#holds.close()
     await this.#parts.checker?.close()
   }
 
@@ -219,8 +240,19 @@ export class RuleGate {
     if (!isExempt) await this.#takeTokens(write, release !== undefined)
     // Finding its effect runs its compares and reads its kept values, so the limits come first.
     await estimateCost(this.#parts, command, options)
+    if (this.#holds.covers(command)) await this.#waitForHolds(write)
     const effect = await this.#effectOf(write)
     return await (this.#needsLanes(command, effect) ? this.#approve(write) : write.submit(command))
+  }
+
+  /** Coordination keys do not affect the check of a new schema, so they need not wait. */
+  async #waitForHolds({ command, options, sizeBytes }: GatedWrite<unknown>): Promise<void> {
+    const { state, reads } = this.#parts
+    const isExempt = await reads.scan(
+      (share) => state.keyValues.compare(writesOnlyClientKeys, command, share),
+      options,
+    )
+    if (!isExempt) await this.#holds.wait(command, { ...options, sizeBytes })
   }
 
   async #takeTokens(
@@ -278,7 +310,8 @@ export class RuleGate {
     const prefixes = this.#schemasOf(command).map(({ prefix }) => prefix)
     const keys = writtenKeys(command)
     const enclosing = enclosingPrefixes(prefixes)
-    return this.#inLanes(prefixes, { ...options, sizeBytes, keys }, async (holdAll) => {
+    const queued = { ...options, sizeBytes, keys }
+    const attempt: Race<Response>['attempt'] = async (holdAll) => {
       // A slow inner schema must not hold up the other writes under an outer one.
       const passed =
         enclosing.length === 0 ? undefined : await this.#validate(write, { skipped: enclosing })
@@ -288,8 +321,12 @@ export class RuleGate {
       const header = CommandHeader.create({ ...command.header, approval })
       const approved = Command.create({ ...command, header })
       makeRequire(approved, rulesVersion)
+      // A hold may have begun while the write was in its lanes.
+      if (this.#holds.covers(command)) await this.#holds.wait(command, queued)
       return write.submit(approved)
-    })
+    }
+    const wait = () => this.#turns.wait(prefixes, options.signal)
+    return this.#inLanes(prefixes, queued, { wait, attempt })
   }
 
   /** Returns the plan of a write that leaves valid settings. */
@@ -331,11 +368,11 @@ export class RuleGate {
   #inLanes<Response>(
     prefixes: readonly ByteString[],
     write: LaneWrite,
-    attempt: (holdAll: () => Promise<void>) => Promise<Response>,
+    { wait, attempt }: Race<Response>,
   ): Promise<Response> {
     return this.#lanes.run(prefixes, write, async (holdAll) => {
       for (let attempts = 1; ; attempts++) {
-        await this.#turns.wait(prefixes, write.signal)
+        await wait(attempts - 1)
         await this.#catchUp(prefixes, write)
         try {
           return await attempt(holdAll)

@@ -12,6 +12,7 @@ import type { KeyIndex } from '../key-index/key-index.js'
 import type { Readable } from '../reads/range.js'
 import type { RevisionGaps } from '../rows/revision-gaps.js'
 import type { Rule } from '../rules/rule.js'
+import type { SchemaAttempt } from '../rules/rule-table.js'
 import type { Steps } from '../steps.js'
 import type { AlarmTable } from '../tables/alarm-table.js'
 import type { LeaseTable } from '../tables/lease-table.js'
@@ -106,6 +107,7 @@ export interface CommandContext {
     readonly all: readonly Rule[]
     get(prefix: ByteString): Rule | undefined
     set(stage: Stage, rule: PrefixRule): void
+    schemaAttempted(attempt: SchemaAttempt): void
   }
   /** The log entry that contains the command. */
   readonly index: number

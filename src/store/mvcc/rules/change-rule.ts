@@ -120,7 +120,7 @@ function invalidRule(problem: string): Rejection {
 /** @throws Rejection `invalid-rule`, `owner-limit`, `rule-not-found`, `schema-conflict`, `schema-check-failed` */
 export function* applyChangeRule(
   { auth, rules, stage, write, readable }: CommandContext,
-  { request = ChangeRuleRequest.create(), settingsDigest }: ChangeRule,
+  { request = ChangeRuleRequest.create(), settingsDigest, holdMs }: ChangeRule,
   { header: sender }: Command,
 ): Steps<CommandResult> {
   const error = ruleRequestError(request)
@@ -144,7 +144,9 @@ export function* applyChangeRule(
   if (problem !== undefined) throw invalidRule(problem)
   if (setSchema !== undefined) {
     const settings = yield* readSettings(write, readable, prefix)
-    if (!digestOfSettings(settings).equals(settingsDigest)) throw new Rejection('schema-conflict')
+    const isConflict = !digestOfSettings(settings).equals(settingsDigest)
+    rules.schemaAttempted({ prefix, isConflict, holdMs })
+    if (isConflict) throw new Rejection('schema-conflict')
     rule.changedRevision = readable.revision
   }
   rules.set(stage, rule)

@@ -21,6 +21,14 @@ export interface Attempt {
   readonly isConflict: boolean
 }
 
+/** An applied entry that set a schema, or lost a race with a write. */
+export interface SchemaAttempt {
+  readonly prefix: ByteString
+  readonly isConflict: boolean
+  /** See `ChangeRule.hold_ms`. */
+  readonly holdMs: number
+}
+
 /** The use of a byte quota. A compaction makes it an upper bound. */
 interface Use {
   bytes: number
@@ -36,6 +44,7 @@ export class RuleTable {
   /** A cache, which differs between members. It lacks the prefixes that have not been counted. */
   readonly #uses = new Map<ByteString, Use>()
   #onAttempt: ((attempt: Attempt) => void) | undefined
+  #onSchemaAttempt: ((attempt: SchemaAttempt) => void) | undefined
 
   /** In key order. A change replaces the array. */
   get all(): readonly Rule[] {
@@ -122,6 +131,15 @@ export class RuleTable {
 
   attempted(attempt: Attempt): void {
     this.#onAttempt?.(attempt)
+  }
+
+  /** Like {@link onAttempt}. */
+  onSchemaAttempt(listener: (attempt: SchemaAttempt) => void): void {
+    this.#onSchemaAttempt = listener
+  }
+
+  schemaAttempted(attempt: SchemaAttempt): void {
+    this.#onSchemaAttempt?.(attempt)
   }
 
   #ofRange({ key, rangeEnd }: Pick<DeleteRangeRequest, 'key' | 'rangeEnd'>): readonly Rule[] {

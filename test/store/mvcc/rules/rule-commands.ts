@@ -35,7 +35,7 @@ export function changeRule(
 ): Command {
   const request = ChangeRuleRequest.create({ prefix: bytes(prefix), ...change })
   const header = CommandHeader.create({ requiredVersion: '0.11.0' })
-  return Command.create({ header, changeRule: { request, settingsDigest } })
+  return Command.create({ header, changeRule: { request, settingsDigest, holdMs: 0 } })
 }
 
 export function setQuota(prefix: string, limit: number, writesPerSecond = 0): Command {
