@@ -16,7 +16,7 @@ export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.lengt
   let at = start
   if (end - start >= longInputBytes) {
     at = end - ((end - start) % longStepBytes)
-    crc = updateByWords(crc, new DataView(bytes.buffer, bytes.byteOffset + start, at - start))
+    crc = updateByWords(crc, new DataView(bytes.buffer, bytes.byteOffset, at), start, at)
   }
   for (; at + stepBytes <= end; at += stepBytes) {
     crc =
@@ -33,12 +33,19 @@ export function crc32c(bytes: Uint8Array, seed = 0, start = 0, end = bytes.lengt
   return ~crc >>> 0
 }
 
-/** The length of `words` must be a multiple of {@link longStepBytes}. */
-function updateByWords(initial: number, words: DataView): number {
+/** Like {@link crc32c}, and faster for short inputs if the caller reuses its view. */
+export function crc32cOfView(view: DataView, start: number, end: number): number {
+  let at = end - ((end - start) % longStepBytes)
+  let crc = updateByWords(~0, view, start, at)
+  for (; at < end; at++) crc = look(tables, 0, view.getUint8(at) ^ crc) ^ (crc >>> 8)
+  return ~crc >>> 0
+}
+
+/** The length of the input must be a multiple of {@link longStepBytes}. */
+function updateByWords(initial: number, words: DataView, start: number, end: number): number {
   const all = tables
-  const end = words.byteLength
   let crc = initial
-  for (let at = 0; at < end; at += longStepBytes) {
+  for (let at = start; at < end; at += longStepBytes) {
     // The first word comes last, because only it has to wait for the previous step.
     crc =
       lookWord(all, 0, words.getInt32(at + 12, true)) ^

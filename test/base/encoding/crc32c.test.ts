@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { crc32c } from '../../../src/base/encoding/crc32c.js'
+import { crc32c, crc32cOfView } from '../../../src/base/encoding/crc32c.js'
 
 test('matches the CRC-32C check value', () => {
   expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)
@@ -27,6 +27,16 @@ test('gives long inputs the same checksum as their bytes one at a time', () => {
     for (let end = 6; end <= view.length; end++) {
       expected = crc32c(view, expected, end - 1, end)
       expect(crc32c(view, 0xdeadbeef, 5, end)).toBe(expected)
+    }
+  }
+})
+
+test('gives a view the same checksum as its bytes', () => {
+  const bytes = Uint8Array.from({ length: 100 }, (_unused, at) => (at * at + 7 * at) % 251)
+  const view = new DataView(bytes.buffer)
+  for (const start of [0, 1, 17]) {
+    for (let end = start; end <= bytes.length; end++) {
+      expect(crc32cOfView(view, start, end)).toBe(crc32c(bytes, 0, start, end))
     }
   }
 })

@@ -5,7 +5,7 @@ import { DirectoryInUse } from '../../../base/disk/directory-errors.js'
 import { openInheritingOwner } from '../../../base/disk/inherit-owner.js'
 import { classifyIoError, codeOf, systemCodeOf } from '../../../base/disk/io-errors.js'
 import type { ByteString } from '../../../base/encoding/bytes.js'
-import { crc32c } from '../../../base/encoding/crc32c.js'
+import { crc32c, crc32cOfView } from '../../../base/encoding/crc32c.js'
 import { invariant, MetastoreError, messageOf } from '../../../base/errors/errors.js'
 import { isError } from '../../../base/runtime/realm.js'
 import { resetUnfinishedDatabase } from './unfinished-database.js'
@@ -197,6 +197,8 @@ const largeScratchBytes = 2 * 1024 * 1024
 const valueStart = 1024
 /** Buffer views up to this length are cached, since creating one costs as much as the checksum. */
 const maxViewBytes = 2048
+/** Up to this length, copying a row next to its key makes it faster to verify. */
+const maxCopiedBytes = 512
 
 /**
  * Appends a big-endian CRC-32C of the key and value to each stored value and verifies it on read.
@@ -204,7 +206,8 @@ const maxViewBytes = 2048
  */
 export class RowChecksum {
   /** Holds a key and its value side by side, so that one CRC call covers both. */
-  readonly #scratch = Buffer.allocUnsafe(scratchBytes)
+  readonly #scratch = Buffer.allocUnsafeSlow(scratchBytes)
+  readonly #scratchView = new DataView(this.#scratch.buffer)
   /** Allocated for the first row that needs it. */
   #largeScratch: Buffer | undefined
   /** Reused buffers by length. All of them begin at {@link valueStart} of the scratch buffer. */
@@ -229,11 +232,19 @@ export class RowChecksum {
    */
   decode(key: ByteString, stored: Buffer): Buffer {
     const end = stored.length - checksumBytes
-    const target = this.#bufferOf(key.length)
-    if (end < 0 || !copyKey(key, target, 0)) throw damagedRow(key)
-    const checksum = crc32c(stored, crc32c(target, 0, 0, key.length), 0, end)
-    if (checksum !== stored.readUInt32BE(end)) throw damagedRow(key)
+    if (end < 0 || !this.#matches(key, stored, end)) throw damagedRow(key)
     return stored.subarray(0, end)
+  }
+
+  #matches(key: ByteString, stored: Buffer, end: number): boolean {
+    const target = this.#bufferOf(key.length)
+    if (!copyKey(key, target, 0)) return false
+    if (key.length + end > maxCopiedBytes) {
+      return crc32c(stored, crc32c(target, 0, 0, key.length), 0, end) === stored.readUInt32BE(end)
+    }
+    const view = this.#scratchView
+    this.#scratch.set(stored, key.length)
+    return crc32cOfView(view, 0, key.length + end) === view.getUint32(key.length + end)
   }
 
   #bufferOf(sizeBytes: number): Buffer {
