@@ -85,6 +85,14 @@ export class Compactions {
     return this.#parts.space.isLow('records')
   }
 
+  /** Whether the disk space or memory that a compaction frees may be needed soon. */
+  get isShortOfSpace(): boolean {
+    const { state, space, memoryBudgetBytes } = this.#parts
+    if (space.isNearlyFull || this.#isShortOfDisk) return true
+    // Compacted history occupies memory until it is swept.
+    return ampleMemoryRatio * state.keyValues.usageAt(0).footprint.totalBytes > memoryBudgetBytes()
+  }
+
   /** Ends the {@link offsetWait}, if any. */
   hurry(): void {
     this.#offsetWait?.skip.abort(undefined)
@@ -163,11 +171,8 @@ export class Compactions {
   }
 
   get #mayWait(): boolean {
-    const { state, space, memoryBudgetBytes } = this.#parts
-    if (this.#closing.aborted || state.keyValues.rowBytes < minOffsetBytes) return false
-    if (space.isNearlyFull || this.#isShortOfDisk) return false
-    // Compacted history occupies memory until it is swept.
-    return ampleMemoryRatio * state.keyValues.usageAt(0).footprint.totalBytes <= memoryBudgetBytes()
+    const { rowBytes } = this.#parts.state.keyValues
+    return !this.#closing.aborted && rowBytes >= minOffsetBytes && !this.isShortOfSpace
   }
 
   get #isShortOfDisk(): boolean {

@@ -11,7 +11,9 @@ import type { Compactions } from './compaction.js'
 type HashesParts = Pick<
   StoreContext,
   'engine' | 'state' | 'node' | 'headers' | 'clock' | 'nextTurn' | 'backgroundTurn'
-> & { readonly compactions: Pick<Compactions, 'offsetWait' | 'hurry' | 'isDiskFull'> }
+> & {
+  readonly compactions: Pick<Compactions, 'offsetWait' | 'hurry' | 'isDiskFull' | 'isShortOfSpace'>
+}
 
 export interface HashOptions extends CallOptions {
   /** Recompute the hash even if one is cached for this revision. */
@@ -183,7 +185,10 @@ export class Hashes {
       clock,
       backgroundTurn,
       appliedIndex: () => state.appliedIndex,
-      isAwaited: () => this.#waiting > 0 || state.compactedRevision > revision,
+      isAwaited: () =>
+        this.#waiting > 0 ||
+        state.compactedRevision > revision ||
+        this.#parts.compactions.isShortOfSpace,
     })
     const pause = async () => {
       if (offsetWait !== undefined) await offsetWait

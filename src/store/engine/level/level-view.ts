@@ -447,7 +447,8 @@ function sizeOf(entries: readonly Entry[]): number {
 }
 
 /** Byte limit per chunk. LevelDB returns fewer rows than requested once it is exceeded. */
-function chunkBytesOf({ priority }: RowRange): number {
+function chunkBytesOf({ priority, chunkBytes }: RowRange): number {
+  if (chunkBytes !== undefined) return chunkBytes
   if (priority === 'start') return 1024 * 1024
   return priority === 'background' ? 256 * 1024 : 64 * 1024
 }
