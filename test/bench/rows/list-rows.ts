@@ -15,6 +15,7 @@ const putsInFlight = 200
 const stride = 7_368_787
 /** Go clients grow their window. The default of 64 KiB would measure flow control instead. */
 const channelOptions = { 'grpc-node.flow_control_window': 16 * 1024 * 1024 }
+const occasions = ['after a restart', 'repeated', 'all changed since']
 const prefix = '/registry/pods/'
 const prefixEnd = Buffer.from('/registry/pods0')
 
@@ -23,7 +24,7 @@ export function listStep(keys: number): Step<Setup> {
   const values = Math.min(keys, maxValues)
   const name = `list of ${values.toLocaleString('en-US')} x 2 KB in pages of ${pageKeys}`
   return {
-    rows: ['after a restart', 'repeated'].map((when) => ({ name: `${name}, ${when}`, unit: 'ms' })),
+    rows: occasions.map((when) => ({ name: `${name}, ${when}`, unit: 'ms' })),
     async measure({ subject, folder }) {
       const run = async <T>(work: (client: RawClient, server: RunningServer) => Promise<T>) => {
         const server = await subject.start(folder)
@@ -36,10 +37,14 @@ export function listStep(keys: number): Step<Setup> {
         }
       }
       await run((client) => load(client, values))
-      return await run(async (client, { pid }) => [
-        await timed([pid], () => list(client, values)),
-        await timed([pid], () => list(client, values)),
-      ])
+      return await run(async (client, { pid }) => {
+        const cold = await timed([pid], () => list(client, values))
+        const warm = await timed([pid], () => list(client, values))
+        const request = RangeRequest.create({ key: prefixEnd })
+        const { header } = await client.call(KvService.range, request)
+        await load(client, values)
+        return [cold, warm, await timed([pid], () => list(client, values, header?.revision))]
+      })
     },
   }
 }
@@ -58,10 +63,10 @@ async function load(client: RawClient, values: number): Promise<void> {
   await Promise.all(Array.from({ length: putsInFlight }, putRemaining))
 }
 
-/** Reads all pages at the revision of the first. A put moves the store past that revision. */
-async function list(client: RawClient, values: number): Promise<void> {
+/** Reads all pages at `pastRevision`, or else at that of the first. A put moves the store past that revision. */
+async function list(client: RawClient, values: number, pastRevision = 0): Promise<void> {
   let key = Buffer.from(prefix)
-  let revision = 0
+  let revision = pastRevision
   let listed = 0
   for (;;) {
     const request = RangeRequest.create({ key, rangeEnd: prefixEnd, limit: pageKeys, revision })
