@@ -2,7 +2,7 @@ import { type ByteString, prefixEnd } from '../../base/encoding/bytes.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import type { Command } from '../../wire/index.js'
 import type { KeyRange } from '../mvcc/index.js'
-import type { SchemaAttempt } from '../mvcc/rules/rule-table.js'
+import type { SchemaAttempt } from '../mvcc/rules/rule.js'
 import type { QueuedWrite, QueueLoad, WaitingRoom } from './waiting-room.js'
 import { writtenKeys } from './written-keys.js'
 

@@ -9,7 +9,7 @@ import type {
 import { rollbackOf } from '../commands/command-rules.js'
 import { spanOf } from '../reads/key-reader.js'
 import type { Stage } from '../writes/stage.js'
-import { byteLimitOf, hasExpandingSchema, type Rule } from './rule.js'
+import { byteLimitOf, hasExpandingSchema, type Rule, type SchemaAttempt } from './rule.js'
 import { byPrefix, noRules, RuleIndex } from './rule-index.js'
 import { type StoredRules, stageRule } from './rule-rows.js'
 
@@ -19,14 +19,6 @@ export interface Attempt {
   /** The prefixes with a schema whose settings it changed, or would have changed. */
   readonly prefixes: readonly ByteString[]
   readonly isConflict: boolean
-}
-
-/** An applied entry that set a schema, or lost a race with a write. */
-export interface SchemaAttempt {
-  readonly prefix: ByteString
-  readonly isConflict: boolean
-  /** See `ChangeRule.hold_ms`. */
-  readonly holdMs: number
 }
 
 /** The use of a byte quota. A compaction makes it an upper bound. */

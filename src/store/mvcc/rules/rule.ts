@@ -16,6 +16,14 @@ export interface Rule {
   readonly quota: PrefixQuota | undefined
 }
 
+/** An applied entry that set a schema, or lost a race with a write. */
+export interface SchemaAttempt {
+  readonly prefix: ByteString
+  readonly isConflict: boolean
+  /** See `ChangeRule.hold_ms`. */
+  readonly holdMs: number
+}
+
 /** Whether 0.11.0 would enforce one of the rules differently. */
 export function hasExpandingSchema(rules: readonly Partial<Pick<Rule, 'schema'>>[]): boolean {
   return rules.some(({ schema }) => schema?.expands)
