@@ -27,8 +27,12 @@ export class RawClient {
   readonly #client: Client
 
   /** `endpoint` is `host:port`. Each client has its own connection. */
-  constructor(endpoint: string, options: ChannelOptions = {}) {
-    this.#client = new Client(endpoint, credentials.createInsecure(), {
+  constructor(
+    endpoint: string,
+    options: ChannelOptions = {},
+    security = credentials.createInsecure(),
+  ) {
+    this.#client = new Client(endpoint, security, {
       'grpc.use_local_subchannel_pool': 1,
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,

@@ -1,5 +1,6 @@
 import type { JobGroup } from './job.js'
 import { archivedJobs, backupJobs } from './jobs/backups.js'
+import { clusterJobs } from './jobs/cluster.js'
 import { coordinationJobs } from './jobs/coordination.js'
 import { historyJobs } from './jobs/history.js'
 import { maintenanceJobs } from './jobs/maintenance.js'
@@ -13,6 +14,7 @@ import { writeJobs } from './jobs/writes.js'
 const groups: readonly JobGroup[] = [
   { jobs: [...writeJobs, ...coordinationJobs] },
   { jobs: [...readJobs, ...historyJobs] },
+  clusterJobs,
   { jobs: [...transferJobs, ...settingsJobs] },
   { jobs: [...ruleJobs, ...topicJobs] },
   { jobs: [...maintenanceJobs, ...backupJobs] },

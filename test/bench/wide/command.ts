@@ -3,13 +3,26 @@ import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import type { BenchSubject } from '../bench-subjects.js'
 import type { Command } from './job.js'
+import type { Access } from './rpc.js'
 
-/** Returns the subject's own command line: `metastore`, or the `etcdctl` on the PATH. */
-export function commandOf({ program }: BenchSubject, endpoint: string): Command {
+/** Returns the subject's own command line: `metastore`, or the `etcdctl` on the PATH. `signal` kills it. */
+export function commandOf(
+  { program }: BenchSubject,
+  endpoint: string,
+  signal: AbortSignal,
+  access?: Access,
+): Command {
   const [file, ...first] = program === undefined ? ['etcdctl'] : [process.execPath, program]
   const env = { ...process.env, NODE_EXTRA_CA_CERTS: '', ETCDCTL_ENDPOINTS: endpoint }
+  if (access !== undefined) {
+    Object.assign(env, {
+      ETCDCTL_ENDPOINTS: `https://${endpoint}`,
+      ETCDCTL_CACERT: access.caFile,
+      ETCDCTL_USER: `${access.name}:${access.password}`,
+    })
+  }
   return async (words, { input = '', lines = Number.POSITIVE_INFINITY } = {}) => {
-    const child = spawn(file, [...first, ...words], { env })
+    const child = spawn(file, [...first, ...words], { env, signal })
     // A command can exit without reading its input.
     child.stdin.on('error', () => undefined).end(input)
     let output = ''

@@ -4,7 +4,7 @@ import type { Metastore } from '../../../src/index.js'
 import type { BenchSubject } from '../bench-subjects.js'
 import { commandOf } from './command.js'
 import type { Job, Task } from './job.js'
-import { grpcRpc, jsonRpc, storeRpc } from './rpc.js'
+import { type Access, grpcRpc, jsonRpc, type Rpc, storeRpc } from './rpc.js'
 
 /** The built package, because tsx wraps each closure of the source in a call that users do not pay for. */
 export const library: typeof import('../../../src/index.js') = await import(
@@ -26,6 +26,8 @@ export interface Site {
   readonly endpoint: string
   /** Empty for a server in this process. */
   readonly pids: readonly number[]
+  /** A gRPC connection that may do anything. */
+  readonly admin: Rpc
   readonly interfaces: readonly Interface[]
 }
 
@@ -39,25 +41,38 @@ export async function serverSite(
 ): Promise<Site> {
   const { endpoint, pid, stop } = await subject.start(folder, { flags })
   resources.defer(stop)
-  const grpc = resources.use(grpcRpc(endpoint))
-  const json = resources.use(jsonRpc(endpoint))
-  const client = resources.use(library.connect(endpoint, { timeoutMs: 60_000 }))
-  const run = commandOf(subject, endpoint)
   return {
     endpoint,
     pids: [pid],
-    interfaces: [
-      { name: 'gRPC', isInProcess: false, formOf: (job) => bound(job.rpc, grpc) },
-      { name: 'JSON', isInProcess: false, formOf: (job) => bound(job.rpc, json) },
-      { name: 'client', isInProcess: true, formOf: (job) => bound(job.client, client) },
-      {
-        name: 'command',
-        isInProcess: false,
-        isCommand: true,
-        formOf: (job) => bound(job.command, run),
-      },
-    ],
+    admin: resources.use(grpcRpc(endpoint)),
+    interfaces: networkInterfaces(subject, endpoint, resources),
   }
+}
+
+export function networkInterfaces(
+  subject: BenchSubject,
+  endpoint: string,
+  resources: AsyncDisposableStack,
+  access?: Access,
+): Interface[] {
+  const grpc = resources.use(grpcRpc(endpoint, access))
+  const json = resources.use(jsonRpc(endpoint, access))
+  const login = access && { user: access.name, password: access.password, tls: { ca: access.ca } }
+  const url = `${access ? 'https' : 'http'}://${endpoint}`
+  const client = resources.use(library.connect(url, { timeoutMs: 60_000, ...login }))
+  const { signal } = resources.adopt(new AbortController(), (commands) => commands.abort())
+  const run = commandOf(subject, endpoint, signal, access)
+  return [
+    { name: 'gRPC', isInProcess: false, formOf: (job) => bound(job.rpc, grpc) },
+    { name: 'JSON', isInProcess: false, formOf: (job) => bound(job.rpc, json) },
+    { name: 'client', isInProcess: true, formOf: (job) => bound(job.client, client) },
+    {
+      name: 'command',
+      isInProcess: false,
+      isCommand: true,
+      formOf: (job) => bound(job.command, run),
+    },
+  ]
 }
 
 export async function embeddedSite(folder: string, resources: AsyncDisposableStack): Promise<Site> {
@@ -68,6 +83,7 @@ export async function embeddedSite(folder: string, resources: AsyncDisposableSta
   return {
     endpoint: server.endpoints[0],
     pids: [],
+    admin: resources.use(grpcRpc(server.endpoints[0])),
     interfaces: [
       {
         name: 'server.client',

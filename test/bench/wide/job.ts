@@ -45,6 +45,8 @@ export type Job = {
   prepare?(task: Task): Promise<unknown>
   /** It changes nothing, so one preparation serves all interfaces and repetitions. */
   readonly readOnly?: true
+  /** It reads more than its prefix, so the two sizes cannot be prepared side by side. */
+  readonly coversStore?: true
   /** The CPU time of this process counts with a command too, because it runs our clients. */
   readonly hasClients?: true
   rpc?(rpc: Rpc, task: Task): Promise<unknown>
@@ -60,6 +62,8 @@ export type Job = {
 /** Jobs that share a server. */
 export interface JobGroup {
   readonly jobs: readonly Job[]
-  /** Flags of a member. A group that has them does not run on an embedded server. */
+  /** Flags of a metastore member. A group that has them does not run on an embedded server. */
   flags?(folder: string): string[]
+  /** Runs on three members with TLS and a login, and not on an embedded server. */
+  readonly isCluster?: true
 }

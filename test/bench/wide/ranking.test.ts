@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { gapsOf, superlinearOf, worstPerJob } from './ranking.js'
+import { gapsOf, spreadOf, superlinearOf, worstPerJob } from './ranking.js'
 
 const cost = (job, way, cpuMs, rest = {}) => ({
   job,
   interface: way,
-  cpuMs,
+  ...spreadOf([cpuMs]),
   isEtcd: false,
   pass: 'tenfold' as const,
   operations: 100,
@@ -51,6 +51,11 @@ test('a cost that is too small to measure, or has no baseline, is not ranked', (
   expect(gapsOf(costs, baselines)).toEqual([])
 })
 
+test('a cost is the median of its samples, with their range', () => {
+  expect(spreadOf([100, 9, 20])).toEqual({ cpuMs: 20, leastMs: 9, mostMs: 100, samples: 3 })
+  expect(spreadOf([4, 2]).cpuMs).toBe(3)
+})
+
 test('only our own growth is reported, and only if it is clearly worse than linear', () => {
   const growing = (job, usualMs, tenfoldMs, rest = {}) => [
     cost(job, 'gRPC', usualMs, { pass: 'usual', ...rest }),
@@ -60,6 +65,8 @@ test('only our own growth is reported, and only if it is clearly worse than line
     ...growing('linear', 10, 9000, { isEtcd: true }),
     ...growing('linear', 10, 120),
     ...growing('quadratic', 10, 1000),
+    cost('noisy', 'gRPC', 10, { pass: 'usual' }),
+    cost('noisy', 'gRPC', 0, spreadOf([90, 300, 400])),
     ...growing('tiny', 0.1, 10),
   ]
   expect(summary(superlinearOf(costs))).toEqual(['quadratic gRPC 100'])

@@ -1,19 +1,33 @@
 // Finds the worst ratios, and growth that is worse than linear.
 
 export const growthFactor = 10
-/** Single runs differ by a third, and sorting adds a logarithm. */
+/** Medians differ by a third, and sorting adds a logarithm. */
 const toleratedGrowth = 1.5 * growthFactor
 /** Below this CPU time, one garbage collection can decide a ratio. */
 const noiseMs = 20
 
+export interface Spread {
+  /** The median of the samples. */
+  readonly cpuMs: number
+  readonly leastMs: number
+  readonly mostMs: number
+  readonly samples: number
+}
+
+export function spreadOf(samplesMs: readonly number[]): Spread {
+  const sorted = samplesMs.toSorted((left, right) => left - right)
+  const middle = (sorted.length - 1) / 2
+  const cpuMs = (sorted[Math.floor(middle)] + sorted[Math.ceil(middle)]) / 2
+  return { cpuMs, leastMs: sorted[0], mostMs: sorted.at(-1), samples: sorted.length }
+}
+
 /** The CPU time of one job through one interface. */
-export interface Cost {
+export interface Cost extends Spread {
   readonly job: string
   readonly interface: string
   readonly isEtcd: boolean
   readonly pass: 'usual' | 'tenfold'
   readonly operations: number
-  readonly cpuMs: number
 }
 
 export interface Gap {
@@ -45,7 +59,7 @@ export function gapsOf(
   return ranked(large, baselineOf, (cost, baseline) => perOperation(cost) / perOperation(baseline))
 }
 
-/** Returns our costs that grow faster than the size, with the usual size as their baseline. */
+/** Returns our costs that grow faster than the size in every pair of samples, with the usual size as their baseline. */
 export function superlinearOf(costs: readonly Cost[]): Gap[] {
   const usualOf = (large: Cost) =>
     costs.find(
@@ -57,7 +71,8 @@ export function superlinearOf(costs: readonly Cost[]): Gap[] {
     )
   const large = costs.filter(({ pass }) => pass === 'tenfold')
   return ranked(large, usualOf, (cost, usual) => cost.cpuMs / usual.cpuMs).filter(
-    ({ ratio }) => ratio > toleratedGrowth,
+    ({ ratio, cost, baseline }) =>
+      ratio > toleratedGrowth && cost.leastMs > growthFactor * baseline.mostMs,
   )
 }
 

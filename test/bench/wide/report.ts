@@ -1,7 +1,7 @@
 import { format, markdown } from '../table.js'
 import type { Job } from './job.js'
 import { type Cost, type Gap, gapsOf, superlinearOf, worstPerJob } from './ranking.js'
-import type { WideResults } from './run.js'
+import type { WideResults } from './site-runner.js'
 
 const worstCount = 12
 
@@ -11,7 +11,7 @@ export function renderReport(jobs: readonly Job[], { costs, failures }: WideResu
   const worst = (isEtcd: boolean) =>
     worstPerJob(gaps.filter(({ baseline }) => baseline.isEtcd === isEtcd)).slice(0, worstCount)
   const sections = {
-    'CPU time in ms, at the usual / tenfold size': costTable(jobs, costs),
+    'Median CPU time in ms, at the usual / tenfold size': costTable(jobs, costs),
     'Worst ratios to etcd, at the tenfold size': gapTable(worst(true)),
     'Worst ratios to a simpler job, per operation': gapTable(worst(false)),
     'Growth that is worse than linear': gapTable(superlinearOf(costs)),
@@ -20,6 +20,16 @@ export function renderReport(jobs: readonly Job[], { costs, failures }: WideResu
   return Object.entries(sections)
     .map(([title, text]) => `## ${title}\n\n${text.trimEnd()}\n`)
     .join('\n')
+}
+
+/** Renders one result as it arrives. */
+export function costLine(cost: Cost): string {
+  const server = cost.isEtcd ? ' (etcd)' : ''
+  return `${cost.job}${server}, ${cost.interface}, ${cost.pass}: ${spreadText(cost)} ms in ${cost.samples} samples`
+}
+
+function spreadText({ cpuMs, leastMs, mostMs }: Cost): string {
+  return `${format(cpuMs)} (${format(leastMs)}–${format(mostMs)})`
 }
 
 function costTable(jobs: readonly Job[], costs: readonly Cost[]): string {
@@ -39,15 +49,20 @@ function costTable(jobs: readonly Job[], costs: readonly Cost[]): string {
   return markdown([['Job', ...ways], ['---', ...ways.map(() => '---:')], ...rows], [])
 }
 
+/** Compares the cheapest sample with the baseline's dearest. */
+function leastRatioOf({ cost, baseline, ratio }: Gap): number {
+  return ratio * (cost.leastMs / cost.cpuMs) * (baseline.cpuMs / baseline.mostMs)
+}
+
 function gapTable(gaps: readonly Gap[]): string {
   if (gaps.length === 0) return 'None.'
   const rows = gaps.map(({ cost, baseline, ratio }) => [
     cost.job,
     cost.interface,
-    format(cost.cpuMs),
+    spreadText(cost),
     baseline.pass === 'usual' ? 'usual size' : baseline.isEtcd ? 'etcd' : baseline.job,
-    format(baseline.cpuMs),
-    format(ratio),
+    spreadText(baseline),
+    `${format(ratio)} (${format(leastRatioOf({ cost, baseline, ratio }))} at least)`,
   ])
   const headings = ['Job', 'Interface', 'CPU time (ms)', 'Baseline', 'Its CPU time (ms)', 'Ratio']
   return markdown([headings, ['---', '---', '---:', '---', '---:', '---:'], ...rows], [])

@@ -1,9 +1,11 @@
 // The same requests over gRPC, as JSON, and through an embedded server's store.
 import { EventEmitter, on } from 'node:events'
 import { Agent, type IncomingMessage, request } from 'node:http'
+import { Agent as TlsAgent } from 'node:https'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fromBinary, fromJson, toBinary, toJsonString } from '@bufbuild/protobuf'
+import { credentials } from '@grpc/grpc-js'
 import type { Store } from '../../../src/index.js'
 import type { MethodDescriptor } from '../../../src/net/rpc/method.js'
 import { methodRows } from '../../../src/wire/methods.js'
@@ -17,15 +19,32 @@ export interface Rpc extends Disposable {
   stream<In, Out>(method: MethodDescriptor<In, Out>, fields?: Partial<In>): AsyncIterable<Out>
 }
 
+/** What a client needs for a server with TLS and authentication. */
+export interface Access {
+  readonly ca: Buffer
+  readonly caFile: string
+  readonly name: string
+  readonly password: string
+  readonly token: string
+}
+
 /** The interface lacks a method, so it does not have the job. */
 export class NotOffered extends Error {}
 
-export function grpcRpc(endpoint: string): Rpc {
-  const client = new RawClient(endpoint)
+export function grpcRpc(endpoint: string, { ca, token }: Partial<Access> = {}): Rpc {
+  // An IP address is no valid TLS server name.
+  const client = ca
+    ? new RawClient(
+        endpoint,
+        { 'grpc.ssl_target_name_override': 'localhost' },
+        credentials.createSsl(ca),
+      )
+    : new RawClient(endpoint)
+  if (token !== undefined) client.metadata.set('token', token)
   return {
     call: (method, fields) => client.call(method, method.request.create(fields), longestJobMs),
     async *stream(method, fields) {
-      const stream = client.open(method)
+      const stream = client.open(method, client.metadata)
       try {
         stream.send(method.request.create(fields))
         if (method.kind === 'server-stream') stream.end()
@@ -41,14 +60,21 @@ export function grpcRpc(endpoint: string): Rpc {
   }
 }
 
-export function jsonRpc(endpoint: string): Rpc {
-  const agent = new Agent({ keepAlive: true })
+export function jsonRpc(endpoint: string, access?: Access): Rpc {
+  const agent = access
+    ? new TlsAgent({ keepAlive: true, ca: access.ca })
+    : new Agent({ keepAlive: true })
+  const headers = access ? { authorization: access.token } : {}
   const post = async (method, fields): Promise<IncomingMessage> => {
     const [route] = methodRows.get(method.path).routes
     const { input } = methodDescriptor(method.path)
     const message = fromBinary(input, method.request.encode(method.request.create(fields)))
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request(`http://${endpoint}/v3/${route}`, { method: 'POST', agent }, resolve)
+      request(
+        `${access ? 'https' : 'http'}://${endpoint}/v3/${route}`,
+        { method: 'POST', agent, headers },
+        resolve,
+      )
         .on('error', reject)
         .end(toJsonString(input, message))
     })

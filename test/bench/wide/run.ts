@@ -1,157 +1,93 @@
-// Runs each job through each interface, and measures its CPU time.
-import { mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
+// Takes each group of jobs to each of its servers.
 import { temporaryFolder } from '../../support/temporary-folder.js'
 import type { BenchSubject } from '../bench-subjects.js'
-import { childrenTimeMs, cpuStopwatch } from '../cpu-time.js'
-import { drawEntries } from './inputs.js'
-import { embeddedSite, type Interface, type Site, serverSite } from './interfaces.js'
-import type { Job, JobGroup, Task } from './job.js'
-import { type Cost, growthFactor } from './ranking.js'
-import { grpcRpc, NotOffered, type Rpc } from './rpc.js'
-import { verify } from './verify.js'
+import { clusterSite } from './cluster.js'
+import { embeddedSite, serverSite } from './interfaces.js'
+import type { Job, JobGroup } from './job.js'
+import { Pace } from './pace.js'
+import type { Cost } from './ranking.js'
+import { type RunnerOptions, SiteRunner } from './site-runner.js'
+import { inTime } from './timing.js'
 
-export interface WideOptions {
+export interface WideOptions extends RunnerOptions {
   readonly groups: readonly JobGroup[]
   readonly metastore: BenchSubject
-  readonly etcd?: BenchSubject
-  readonly seed: number
-  /** Multiplies every size. */
-  readonly scale: number
-  /** A read-only job is repeated for this long, so that a short one can be measured. */
-  readonly repeatMs: number
-  log(line: string): void
+  /** Rounds are dropped to finish within this time, and no job starts after it. */
+  readonly limitMs?: number
+  onCost(cost: Cost): void
+  onFailure(failure: string): void
 }
 
-export interface WideResults {
-  readonly costs: Cost[]
-  readonly failures: string[]
-}
-
-/** Background work has finished when an interval uses less than a tenth of a core. */
-const idle = { intervalMs: 20, maxCpuMs: 2, maxWaitMs: 3000 }
-
-export async function runWide(options: WideOptions): Promise<WideResults> {
-  const results: WideResults = { costs: [], failures: [] }
-  const { metastore, etcd } = options
-  for (const { jobs, flags } of options.groups) {
-    // One server at a time, so that none is charged for another's background work.
-    const visit = async (subject: BenchSubject, selected: readonly Job[], isEmbedded = false) => {
-      if (selected.length === 0) return
-      await using resources = new AsyncDisposableStack()
-      const { path } = resources.use(await temporaryFolder('bench'))
-      const site = await (isEmbedded
-        ? embeddedSite(path, resources)
-        : serverSite(subject, path, flags?.(path) ?? [], resources))
-      const admin = resources.use(grpcRpc(site.endpoint))
-      const runner = new SiteRunner(options, results, { subject, site, admin, folder: path })
-      for (const job of selected) await runner.run(job)
-    }
-    const ofEtcd = jobs.filter(({ baseline }) => baseline === 'etcd')
-    const embedded = jobs.filter((job) => job.rpc ?? job.client ?? job.embed)
-    await visit(metastore, jobs)
-    if (etcd !== undefined) await visit(etcd, ofEtcd)
-    if (flags === undefined) await visit(metastore, embedded, true)
-  }
-  return results
-}
-
-interface Place {
+interface Visit {
+  readonly group: JobGroup
   readonly subject: BenchSubject
-  readonly site: Site
-  readonly admin: Rpc
-  readonly folder: string
+  readonly isEmbedded: boolean
+  readonly jobs: readonly Job[]
 }
 
-class SiteRunner {
-  readonly #options: WideOptions
-  readonly #results: WideResults
-  readonly #place: Place
-  #tasks = 0
-
-  constructor(options: WideOptions, results: WideResults, place: Place) {
-    this.#options = options
-    this.#results = results
-    this.#place = place
-  }
-
-  async run(job: Job): Promise<void> {
-    const { subject, site } = this.#place
-    const usual = Math.ceil(job.size * this.#options.scale)
-    const offered = new Set(site.interfaces.filter((way) => way.formOf(job)))
-    for (const pass of ['warm-up', 'usual', 'tenfold'] as const) {
-      const size = pass === 'tenfold' ? usual * growthFactor : usual
-      await using resources = new AsyncDisposableStack()
-      let task: Task | undefined
-      for (const way of offered) {
-        if (pass === 'warm-up' && way.isCommand) continue
-        const label = `${job.name}, ${way.name}, ${subject.name}, size ${size}`
-        try {
-          if (task === undefined || !job.readOnly) task = await this.#prepare(job, size, resources)
-          const cpuMs = await this.#measure(job, way, task)
-          if (pass === 'warm-up') continue
-          this.#results.costs.push({
-            job: job.name,
-            interface: way.name,
-            isEtcd: subject === this.#options.etcd,
-            pass,
-            operations: job.operations?.(size) ?? size,
-            cpuMs,
-          })
-          this.#options.log(`${label}: ${cpuMs.toFixed(1)} ms`)
-        } catch (error) {
-          offered.delete(way)
-          if (error instanceof NotOffered) continue
-          this.#results.failures.push(`${label}: ${(error as Error).message}`)
-          this.#options.log(this.#results.failures.at(-1))
-        }
+/** Runs one server or cluster at a time, so that none is charged for another's background work. */
+export async function runWide(options: WideOptions): Promise<void> {
+  const visits = options.groups.flatMap((group) => visitsOf(group, options))
+  const weights = visits.flatMap((visit) => visit.jobs.map((job) => weightOf(job, visit)))
+  const totalWeight = weights.reduce((sum, weight) => sum + weight, 0)
+  const pace = new Pace(options.limitMs ?? Infinity, totalWeight, () => performance.now())
+  for (const visit of visits) {
+    const waiting = [...visit.jobs]
+    const server = visit.isEmbedded ? 'embedded' : visit.subject.name
+    while (waiting.length > 0 && !pace.isOver) {
+      const [first] = waiting
+      try {
+        await runUntilFailure(visit, waiting, pace, options)
+      } catch (error) {
+        options.onFailure(`${first.name}, ${server}: ${(error as Error).message}`)
+        if (waiting[0] === first) break
       }
     }
-  }
-
-  async #prepare(job: Job, size: number, resources: AsyncDisposableStack): Promise<Task> {
-    const { subject, site, admin } = this.#place
-    const name = `task${this.#tasks++}`
-    const [prefix, folder] = [`${name}/`, join(this.#place.folder, name)]
-    await mkdir(folder)
-    const entries = drawEntries(this.#options.seed, prefix, size)
-    const { endpoint } = site
-    const task = { size, prefix, entries, folder, endpoint, subject, admin, resources, revision: 0 }
-    const prepared = await job.prepare?.(task)
-    return typeof prepared === 'number' ? { ...task, revision: prepared } : task
-  }
-
-  /** Returns the CPU time of one run, including the background work that it causes. */
-  async #measure(job: Job, way: Interface, task: Task): Promise<number> {
-    const serverTimeMs = cpuStopwatch(this.#place.site.pids)
-    const countsOwn = way.isInProcess || job.hasClients
-    const clock = () => serverTimeMs() + childrenTimeMs() + (countsOwn ? ownTimeMs() : 0)
-    const form = way.formOf(job)
-    const results: unknown[] = []
-    const beforeMs = await settled(clock)
-    const endMs = performance.now() + this.#options.repeatMs
-    do results.push(await form(task))
-    while (job.readOnly && performance.now() < endMs)
-    const cpuMs = ((await settled(clock)) - beforeMs) / results.length
-    await verify(job, task, results.at(-1))
-    return cpuMs
+    if (waiting.length > 0) {
+      options.onFailure(`not run on ${server}: ${waiting.map(({ name }) => name).join('; ')}`)
+    }
   }
 }
 
-/** Returns the clock's time at the start of the first idle interval. */
-async function settled(clock: () => number): Promise<number> {
-  let last = clock()
-  for (let waitedMs = 0; waitedMs < idle.maxWaitMs; waitedMs += idle.intervalMs) {
-    await pause(idle.intervalMs)
-    const now = clock()
-    if (now - last <= idle.maxCpuMs) return last
-    last = now
-  }
-  return last
+function visitsOf(group: JobGroup, { metastore, etcd }: WideOptions): Visit[] {
+  const { jobs, flags, isCluster } = group
+  const ofEtcd = etcd ? jobs.filter(({ baseline }) => baseline === 'etcd') : []
+  const embedded =
+    flags || isCluster ? [] : jobs.filter((job) => job.rpc ?? job.client ?? job.embed)
+  return [
+    { group, subject: metastore, isEmbedded: false, jobs },
+    { group, subject: etcd, isEmbedded: false, jobs: ofEtcd },
+    { group, subject: metastore, isEmbedded: true, jobs: embedded },
+  ].filter((visit) => visit.jobs.length > 0)
 }
 
-function ownTimeMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1000
+/** Roughly how long a job takes: one per interface, and more for starting a process. */
+function weightOf({ rpc, client, command, embed }: Job, { isEmbedded }: Visit): number {
+  if (isEmbedded) return (rpc ? 1 : 0) + ((client ?? embed) ? 1 : 0)
+  return (rpc ? 2 : 0) + (client ? 1 : 0) + (command ? 3 : 0)
+}
+
+/** Takes jobs from `waiting`. A failed job may have left its server busy or dead, so the next gets a new one. */
+async function runUntilFailure(visit: Visit, waiting: Job[], pace: Pace, options: WideOptions) {
+  const { group, subject, isEmbedded } = visit
+  const resources = new AsyncDisposableStack()
+  try {
+    const { path: folder } = resources.use(await temporaryFolder('bench'))
+    const flags = (subject.program && group.flags?.(folder)) || []
+    const open = group.isCluster ? clusterSite : serverSite
+    const site = await inTime(
+      isEmbedded ? embeddedSite(folder, resources) : open(subject, folder, flags, resources),
+      options.timeoutMs,
+    )
+    const runner = new SiteRunner(options, { subject, site, folder })
+    while (waiting.length > 0 && !pace.isOver) {
+      const job = waiting.shift()
+      const { costs, failures } = await runner.run(job, pace.share(weightOf(job, visit)))
+      for (const cost of costs) options.onCost(cost)
+      for (const failure of failures) options.onFailure(failure)
+      if (failures.length > 0) return
+    }
+  } finally {
+    await inTime(resources.disposeAsync(), options.timeoutMs)
+  }
 }

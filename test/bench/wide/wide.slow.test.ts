@@ -4,7 +4,20 @@ import { selectJobs } from './catalogue.js'
 import { renderReport } from './report.js'
 import { runWide } from './run.js'
 
-const tiny = { metastore: member('metastore', []), seed: 1, scale: 0.01, repeatMs: 0, log() {} }
+const tiny = { metastore: member('metastore', []), seed: 1, scale: 0.01, rounds: 1, repeatMs: 0 }
+
+async function run(options) {
+  const [costs, failures] = [[], []]
+  await runWide({
+    ...tiny,
+    timeoutMs: 120_000,
+    onCost: (cost) => costs.push(cost),
+    onFailure: (failure) => failures.push(failure),
+    ...options,
+  })
+  return { costs, failures }
+}
+
 const jobsOf = (groups) => groups.flatMap(({ jobs }) => jobs)
 const all = selectJobs(/./)
 
@@ -18,7 +31,7 @@ test.for(all.map((group) => [group.jobs[0].name, group] as const))(
   'every job in the group of "%s" gives the right result',
   { timeout: 300_000 },
   async ([, group]) => {
-    const { costs, failures } = await runWide({ ...tiny, groups: [group] })
+    const { costs, failures } = await run({ groups: [group] })
     expect(failures).toEqual([])
     expect(new Set(costs.map(({ job }) => job))).toEqual(
       new Set(group.jobs.map(({ name }) => name)),
@@ -28,10 +41,7 @@ test.for(all.map((group) => [group.jobs[0].name, group] as const))(
 
 test('a job runs through every interface, and beside etcd', async () => {
   const groups = selectJobs(/^list$/)
-  const report = renderReport(
-    jobsOf(groups),
-    await runWide({ ...tiny, groups, etcd: etcdSubject() }),
-  )
+  const report = renderReport(jobsOf(groups), await run({ groups, etcd: etcdSubject() }))
   expect(report).toContain(
     '| Job | gRPC | JSON | client | command | server.client | server.store |',
   )
@@ -46,11 +56,31 @@ test('a job that does not do its work fails, and gets no result', async () => {
     { ...idle, name: 'read', returns: () => ['value'] },
     { ...idle, name: 'write', stores: ({ entries }) => entries },
   ]
-  expect(await runWide({ ...tiny, groups: [{ jobs }] })).toEqual({
+  expect(await run({ groups: [{ jobs }] })).toEqual({
     costs: [],
     failures: [
-      'read, command, metastore, size 1: returned "other" instead of "value"',
-      'write, command, metastore, size 1: stored 0 items instead of 1',
+      'read, command, metastore, size 10: returned "other" instead of "value"',
+      'write, command, metastore, size 10: stored 0 items instead of 10',
     ],
   })
+})
+
+test('after a warm-up at both sizes, they take turns for every round', async () => {
+  const sizes = []
+  const client = async (_, { size }) => void sizes.push(size)
+  const jobs = [{ name: 'count', size: 100, client, stores: () => [] }]
+  const { costs } = await run({ groups: [{ jobs, flags: () => [] }], rounds: 3 })
+  expect(sizes).toEqual([10, 1, 10, 1, 10, 1, 10, 1])
+  expect(costs.map(({ pass, samples }) => `${pass} ${samples}`)).toEqual(['usual 3', 'tenfold 3'])
+})
+
+test('a server that does not start costs only its own jobs', async () => {
+  const job = { size: 1, command: async () => [], returns: () => [] }
+  const groups = [
+    { jobs: [{ ...job, name: 'lost' }], flags: () => ['--no-such-flag'] },
+    { jobs: [{ ...job, name: 'later' }] },
+  ]
+  const { costs, failures } = await run({ groups })
+  expect(failures.at(-1)).toBe('not run on metastore: lost')
+  expect(costs.map(({ job }) => job)).toEqual(['later', 'later'])
 })

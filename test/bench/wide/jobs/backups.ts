@@ -1,4 +1,4 @@
-import { stat } from 'node:fs/promises'
+import { mkdtemp, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../../../../src/embed/testing/free-ports.js'
 import { KvService, MaintenanceService } from '../../../../src/wire/generated/services.js'
@@ -8,13 +8,15 @@ import { saveSnapshot } from '../../rows/direct-calls.js'
 import type { Job, JobGroup, Task } from '../job.js'
 import { rangeOf, write } from '../requests.js'
 import { grpcRpc, type Rpc } from '../rpc.js'
+import { keysIn, naming } from './history.js'
 import { fillAlone } from './maintenance.js'
 import { reading } from './reads.js'
 import { assignedIn } from './transfers.js'
 import { transactions } from './writes.js'
 
 const archiveFlags = (folder: string) => [...backupFlags(folder), '--backup-segment-interval=100ms']
-const restoring = { size: 2000, returns: ({ size }) => [`${size}`] }
+const restoring = { size: 2000, readOnly: true, returns: ({ size }) => [`${size}`] } as const
+const newFolderIn = ({ folder }: Task) => mkdtemp(join(folder, 'run'))
 const snapshotOf = ({ folder }: Task) => join(folder, 'snapshot')
 const archiveOf = ({ folder }: Task) => join(folder, 'archive')
 /** A snapshot is verified by its size here, and by its contents in the restore. */
@@ -28,6 +30,7 @@ export const backupJobs: readonly Job[] = [
     size: 2000,
     baseline: 'etcd',
     readOnly: true,
+    coversStore: true,
     prepare: fillAlone,
     async rpc(rpc, task) {
       let bytes = 0
@@ -50,8 +53,9 @@ export const backupJobs: readonly Job[] = [
       await saveSnapshot(task, snapshotOf(task))
     },
     async command(_run, task) {
-      await task.subject.restore(snapshotOf(task), join(task.folder, 'data'))
-      return startAndCount(task)
+      const folder = await newFolderIn(task)
+      await task.subject.restore(snapshotOf(task), join(folder, 'data'))
+      return startAndCount({ ...task, folder })
     },
   },
   {
@@ -67,7 +71,7 @@ export const backupJobs: readonly Job[] = [
     baseline: 'restore a snapshot and start',
     prepare: archive,
     async command(run, task) {
-      const folder = join(task.folder, 'recovered')
+      const folder = await newFolderIn(task)
       await run([
         'recover',
         `--from=${archiveOf(task)}`,
@@ -85,6 +89,14 @@ export const backupJobs: readonly Job[] = [
     prepare: archive,
     command: async (run, task) =>
       assignedIn(await run(['export', task.prefix, '--format=env', `--from=${archiveOf(task)}`])),
+  },
+  {
+    name: 'history from an archive',
+    ...naming,
+    baseline: 'history of a prefix',
+    prepare: archive,
+    command: async (run, task) =>
+      keysIn(await run(['history', task.prefix, `--from=${archiveOf(task)}`]), task.prefix),
   },
 ]
 

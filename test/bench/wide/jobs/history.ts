@@ -1,15 +1,25 @@
 import { HistoryService, KvService } from '../../../../src/wire/generated/services.js'
-import { keysOf } from '../inputs.js'
-import type { Job } from '../job.js'
-import { each, fill, fillAndChange, pages, rangeOf } from '../requests.js'
+import { chunks, keysOf } from '../inputs.js'
+import type { Job, Task } from '../job.js'
+import {
+  batchLength,
+  each,
+  fill,
+  fillAndChange,
+  fillFrom,
+  pages,
+  rangeOf,
+  take,
+} from '../requests.js'
 import { reading, valuesIn } from './reads.js'
 import { transactions } from './writes.js'
 
 /** Returns the task's keys that a command's output names. */
-const keysIn = (lines: readonly string[], prefix: string) =>
+export const keysIn = (lines: readonly string[], prefix: string) =>
   new Set(lines.join('\n').match(new RegExp(`${prefix}\\w+/\\w+`, 'g')))
 
-const naming = { ...reading, baseline: 'list', returns: ({ entries }) => keysOf(entries) }
+export const naming = { ...reading, baseline: 'list', returns: ({ entries }) => keysOf(entries) }
+const revisionsOf = ({ entries }: Task) => chunks(entries, batchLength).length
 const restoring = { size: 500, baseline: transactions.name, stores: ({ entries }) => entries }
 
 export const historyJobs: readonly Job[] = [
@@ -41,6 +51,24 @@ export const historyJobs: readonly Job[] = [
       }),
     client: async (client, { entries }) =>
       valuesIn((await each(entries, ([key]) => Array.fromAsync(client.history(key)))).flat()),
+  },
+  {
+    name: 'change feed',
+    ...naming,
+    baseline: 'watch replay',
+    prepare: fillFrom,
+    async client(client, task) {
+      const feed = client.followHistory({ prefix: task.prefix }, { since: task.revision - 1 })
+      const revisions = await take(feed, revisionsOf(task))
+      return revisions.flatMap(({ changes }) => changes.map(({ key }) => key))
+    },
+    async command(run, task) {
+      const range = [`--since=${task.revision - 1}`, `--limit=${revisionsOf(task)}`]
+      return keysIn(
+        await run(['history', task.prefix, '--follow', '--json', ...range]),
+        task.prefix,
+      )
+    },
   },
   {
     name: 'diff since a revision',
@@ -75,6 +103,7 @@ export const historyJobs: readonly Job[] = [
       await fill(task)
       return (await task.admin.call(KvService.deleteRange, rangeOf(task.prefix))).header.revision
     },
+    client: (client, { revision }) => client.undo(revision),
     command: (run, { revision }) => run(['undo', `${revision}`, '--yes']),
   },
 ]

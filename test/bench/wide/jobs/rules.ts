@@ -4,12 +4,21 @@ import { RulesService } from '../../../../src/wire/generated/services.js'
 import { PrefixQuota, PrefixSchema, SchemaFile } from '../../../../src/wire/index.js'
 import { changed } from '../inputs.js'
 import type { Job, Task } from '../job.js'
-import { fill } from '../requests.js'
+import { fill, write } from '../requests.js'
 import type { Rpc } from '../rpc.js'
+import { withReferences } from './settings.js'
 import { puts } from './writes.js'
 
 const json = JSON.stringify({
   additionalProperties: { type: 'object', additionalProperties: { type: 'string' } },
+})
+/** No unexpanded reference matches the pattern. */
+const strictJson = JSON.stringify({
+  type: 'object',
+  additionalProperties: {
+    type: 'object',
+    additionalProperties: { type: 'string', pattern: '^[a-z]+$', maxLength: 300 },
+  },
 })
 const setSchema = PrefixSchema.create({ files: [SchemaFile.create({ name: 'schema.json', json })] })
 const setQuota = PrefixQuota.create({ bytes: 1_000_000_000, writesPerSecond: 1_000_000 })
@@ -35,6 +44,7 @@ export const ruleJobs: readonly Job[] = [
     size: 1000,
     baseline: 'list',
     readOnly: true,
+    coversStore: true,
     async prepare(task) {
       await fill(task)
       await changeRule(task.admin, task.prefix, { setQuota })
@@ -64,6 +74,20 @@ export const ruleJobs: readonly Job[] = [
       return storedSchema(task)
     },
     returns: () => [json],
+  },
+  {
+    name: 'set a strict schema with --expand',
+    size: 500,
+    baseline: 'set a schema',
+    async prepare(task) {
+      await write(task.admin, withReferences(task))
+      await writeFile(join(task.folder, 'schema.json'), strictJson)
+    },
+    async command(run, task) {
+      await run(['schema', 'set', task.prefix, join(task.folder, 'schema.json'), '--expand'])
+      return storedSchema(task)
+    },
+    returns: () => [strictJson],
   },
   {
     name: '10 puts under a schema',

@@ -91,7 +91,7 @@ async function loadConfig(client, prefix: string, options = {}): Promise<string[
 }
 
 /** Every second value refers to the one before it. */
-function withReferences({ entries, prefix }: Task): Entry[] {
+export function withReferences({ entries, prefix }: Task): Entry[] {
   const variableOf = ([key]: Entry) => key.slice(prefix.length).replace('/', '_').toUpperCase()
   return entries.map((entry, index) =>
     index % 2 === 0 ? entry : [entry[0], `\${${variableOf(entries[index - 1])}}`],

@@ -1,8 +1,10 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
+import { longestJobMs } from '../../rows/direct-calls.js'
+import { commandOf } from '../command.js'
 import { changed, type Entry, keysOf, moved } from '../inputs.js'
-import type { Job, Task } from '../job.js'
+import type { Command, Job, Task } from '../job.js'
 import { write } from '../requests.js'
 import { reading } from './reads.js'
 import { transactions } from './writes.js'
@@ -29,6 +31,11 @@ const writing = { size: 500, baseline: transactions.name }
 const under = ({ entries, prefix }: Task, folder: string): Entry[] =>
   moved(entries, prefix, prefix + folder)
 const fillSource = (task: Task) => write(task.admin, under(task, 'a/'))
+
+const writeJson = ({ folder, prefix }: Task, entries: readonly Entry[]) =>
+  writeFile(join(folder, 'in.json'), JSON.stringify(nested({ entries, prefix })))
+const importJson = (run: Command, { folder, prefix }: Task, ...flags: string[]) =>
+  run(['import', join(folder, 'in.json'), `--prefix=${prefix}`, ...flags])
 
 const imports = Object.entries({ json: JSON.stringify, yaml: stringify }).map(
   ([format, encode]): Job => ({
@@ -58,6 +65,22 @@ const exports = Object.entries({
 
 export const transferJobs: readonly Job[] = [
   ...imports,
+  {
+    name: 'import --keep-edits over an import',
+    ...writing,
+    size: 1000,
+    baseline: 'import json',
+    async prepare(task) {
+      await writeJson(task, changed(task.entries))
+      await importJson(
+        commandOf(task.subject, task.endpoint, AbortSignal.timeout(longestJobMs)),
+        task,
+      )
+      await writeJson(task, task.entries)
+    },
+    command: (run, task) => importJson(run, task, '--keep-edits'),
+    stores: ({ entries }) => entries,
+  },
   ...exports,
   {
     name: 'diff of two prefixes',
