@@ -1,6 +1,7 @@
 // Measures jobs on one running server, through each of its interfaces.
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { BenchSubject } from '../bench-subjects.js'
 import { drawEntries, type Entry, moved } from './inputs.js'
 import type { Interface, Site } from './interfaces.js'
@@ -139,6 +140,8 @@ export class SiteRunner {
       const startMs = performance.now()
       do {
         result = await form(task)
+        // Back to back in one turn, an embedded replay would share the rows that the last one read.
+        await nextTurn()
         runs++
         wallMs = performance.now() - startMs
       } while (job.readOnly && wallMs < leastMs)
