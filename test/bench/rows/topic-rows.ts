@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { connect } from '../../../src/client.js'
 import { TopicsService } from '../../../src/wire/generated/services.js'
 import {
   CreateTopicRequest,
@@ -130,6 +131,22 @@ export const appendSteps: TopicStep[] = [
   },
 }))
 
+const keyedSteps: TopicStep[] = [10, 100].map((partitions) => ({
+  rows: [{ name: `keyed producer, ${partitions} partitions, 5,000 in flight`, unit: 'records/s' }],
+  async measure(members, time) {
+    await createTopic(members, name, partitions)
+    await using client = connect(`127.0.0.1:${portOf(await members.leader())}`, { timeoutMs })
+    await using producer = client.topics.producer(name)
+    const keys = Array.from({ length: 5000 }, (_, index) => `key${index}`)
+    const value = 'x'.repeat(256)
+    const round = () => Promise.all(keys.map((key) => producer.send(value, { key })))
+    const { figure: roundMs, cpuMs = Number.NaN } = await withCpuTime(members.pids, () =>
+      repeated(round, time),
+    )
+    return [{ figure: (keys.length * 1000) / roundMs, cpuMs: cpuMs / keys.length }]
+  },
+}))
+
 /** Topic benchmarks with three replicas on three members, and 256-byte records. */
 export const topicGroup: Group<ThreeMembers> = {
   lifetime: 'measurement',
@@ -142,6 +159,7 @@ export const topicGroup: Group<ThreeMembers> = {
     manyPartitionsStep,
     failoverStep,
     ...appendSteps,
+    ...keyedSteps,
   ],
 }
 
