@@ -67,8 +67,8 @@ export const transferJobs: readonly Job[] = [
   ...imports,
   {
     name: 'import --keep-edits over an import',
+    // Replacing values takes one revision, which cannot hold the 10,000 entries of a first import.
     ...writing,
-    size: 1000,
     baseline: 'import json',
     async prepare(task) {
       await writeJson(task, changed(task.entries))
