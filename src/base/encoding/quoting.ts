@@ -83,6 +83,7 @@ function escapedPrefix(text: string, escapeText: (text: string) => string): stri
   const start = text.slice(0, maxQuotedBytes + 1)
   const escaped = escapeText(start)
   if (utf8Length(escaped) <= maxQuotedBytes) return escaped
+  if (escaped === start && !unusual.test(start)) return start.slice(0, maxQuotedBytes) + ellipsis
   // Bisects for the longest start that fits, so that no escape sequence is cut.
   const characters = [...start]
   let fits = 0
