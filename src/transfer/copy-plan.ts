@@ -137,6 +137,7 @@ function nestingWarnings(
   changes: readonly Change[],
   stored: readonly ByteString[],
 ): string[] {
+  if (stored.length === 0) return []
   const added = new Set(changes.filter(({ before }) => !before).map(({ key }) => key))
   const kept = new Set(stored)
   for (const { key, after } of changes) if (after === undefined) kept.delete(key)
