@@ -36,6 +36,8 @@ const maxSeen = 30_000
  * Revisions per read. The window starts small, because most requests only need the newest changes.
  */
 const minWindow = 128
+/** A window with too many changes shrinks by this factor. */
+const windowStep = 8
 /** The first read only finds out how many changes a revision has. */
 const probeWindow = 4
 /** A slice that reaches `maxChanges` is read again, so a window aims below that. */
@@ -127,21 +129,26 @@ export class HistoryList {
     const start = last
     let widest = minWindow
     let window = probeWindow
+    // Each window may search all keys of the range, so other keys' revisions are crossed in few steps.
+    let emptyGrowth = isResumable ? windowStep : 2
     // Every request makes progress, even if it has to narrow its first window.
     while (last >= span.first && !this.#isFull && (this.#seen < maxSeen || last === start)) {
       const slice = isKey
         ? await this.#lastOfKey(span.first, last)
         : await this.#scan(Math.max(last - window + 1, span.first), last, 0)
       if (slice.stoppedAt > 0 && slice.first < last) {
-        window = Math.ceil((isResumable ? last - slice.first + 1 : window) / 8)
+        window = Math.ceil((isResumable ? last - slice.first + 1 : window) / windowStep)
         widest = window
+        emptyGrowth = 2
         continue
       }
       const listed = this.#events.length
       last = this.#parts.state.keyValues.gaps.lastWritten(this.#add(slice))
       if (slice.stoppedAt > 0) return this.#response(slice.first, slice.stoppedAt)
-      if (window === widest) widest = Math.min(2 * widest, maxWindow)
-      window = Math.min(widest, this.#windowToFill(window, this.#events.length - listed))
+      const found = this.#events.length - listed
+      const growth = found === 0 && !this.#filtersRows ? emptyGrowth : 2
+      if (window === widest) widest = Math.min(growth * widest, maxWindow)
+      window = Math.min(widest, this.#windowToFill(window, found))
       await this.#turns.pause()
     }
     return this.#response(last >= span.first ? last + 1 : 0, 0)
@@ -151,6 +158,12 @@ export class HistoryList {
   #windowToFill(window: number, found: number): number {
     const missing = Math.min(limitOf(this.#request) - this.#events.length, aimedChanges)
     return found === 0 ? Infinity : Math.ceil((window * missing) / found)
+  }
+
+  /** Whether a window without matches may still have read all of its rows. */
+  get #filtersRows(): boolean {
+    const { author, deletionsOnly, skipLeased } = this.#request
+    return author !== '' || deletionsOnly || skipLeased === true
   }
 
   get #isFull(): boolean {

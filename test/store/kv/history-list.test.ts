@@ -41,3 +41,32 @@ test.each([
     expect(visited).toBeLessThanOrEqual(1.1 * listed)
   },
 )
+
+test('crosses the revisions of other keys in few scans, and misses no change behind them', async () => {
+  const fixture = await StoreFixture.create('memory')
+  onTestFinished(() => fixture.dispose())
+  const { store } = fixture
+  const write = (prefix: string, revisions: number, perRevision: number) => {
+    const success = Array.from({ length: perRevision }, (_, at) => putOp(`${prefix}${at}`, ''))
+    return Promise.all(Array.from({ length: revisions }, () => store.txn({ success })))
+  }
+  await write('app/', 15, 100)
+  await write('other/', 1100, 1)
+  await write('new/', 1, 1)
+  const spy = vi.spyOn(KeyValueState.prototype, 'scan')
+  onTestFinished(() => spy.mockRestore())
+
+  const recent = await store.history.list({ key: bytes('new/'), rangeEnd: bytes('new0') })
+  expect(recent.events).toHaveLength(1)
+  expect(spy.mock.calls.length).toBeLessThanOrEqual(3)
+
+  const revisions: number[] = []
+  let before = 0
+  do {
+    const range = { key: bytes('app/'), rangeEnd: bytes('app0') }
+    const page = await store.history.list({ ...range, limit: 1000, before })
+    revisions.push(...page.events.map(({ kv }) => kv.modRevision))
+    before = page.nextBefore
+  } while (before > 0)
+  expect(revisions).toEqual(Array.from({ length: 1500 }, (_, at) => 16 - Math.floor(at / 100)))
+})

@@ -164,6 +164,11 @@ export function isOfClient(keyValue: KeyValue | undefined): boolean {
   return isLeased(keyValue) || (mayBeBookkeeping(keyValue.byteKey) && belongsToClient(keyValue))
 }
 
+/** Rules out both versions of a key with one check of its name. */
+function mayBeOfClient({ before, after }: Versions): boolean {
+  return isLeased(before) || isLeased(after) || mayBeBookkeeping((after ?? before)?.byteKey ?? '')
+}
+
 export function isLeasedSetting(keyValue: KeyValue): boolean {
   return isLeased(keyValue) && !isCoordinationEntry(keyValue)
 }
@@ -223,8 +228,9 @@ export function* readDiff(
     if (found !== undefined) {
       const { before, after } = found
       const leased =
-        (isOfClient(after) && !isOverride(before, after)) ||
-        (isOfClient(before) && !comparison.isRestorable(before, toRevision))
+        mayBeOfClient(found) &&
+        ((isOfClient(after) && !isOverride(before, after)) ||
+          (isOfClient(before) && !comparison.isRestorable(before, toRevision)))
       const diff = KeyDiff.create({
         before: keysOnly ? before?.withoutValue() : before,
         after: keysOnly ? after?.withoutValue() : after,
