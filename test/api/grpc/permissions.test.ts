@@ -35,7 +35,7 @@ test.each([
     'a write',
     methodOf('KV/Put'),
     peer,
-    { user: 'app', certificateName: 'app', address: '127.0.0.1' },
+    { user: 'app', certificateName: 'app', address: '127.0.0.1', isImport: false },
   ],
   ['a stream', methodOf('Watch/Watch', 'bidi'), peer, { user: 'stream' }],
   ['an in-process read', methodOf('KV/Range'), inProcessPeer, program],
