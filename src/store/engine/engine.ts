@@ -20,8 +20,6 @@ export interface RowRange {
   readonly lt: ByteString | undefined
   /** Default: `read`. */
   readonly priority?: ScanPriority
-  /** A read from the disk ends once it exceeds this size. The default depends on the priority. */
-  readonly chunkBytes?: number
 }
 
 /** Row values, with `undefined` for missing rows. */

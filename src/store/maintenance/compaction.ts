@@ -7,10 +7,9 @@ import { type Logger, logBackgroundError } from '../../base/logging/logger.js'
 import { type Clock, pause, type Timer } from '../../base/time/clock.js'
 import { type MemberOffset, offsetWindowMs } from '../../base/time/member-offset.js'
 import { CompactionRequest, type CompactionResponse } from '../../wire/index.js'
-import { spreadTurnOf } from '../background-turn.js'
 import type { StoreContext } from '../context.js'
 import { followLeadership, type LeaderDuties } from '../membership/leadership.js'
-import { type Pause, type RevisionGaps, Sweeper } from '../mvcc/index.js'
+import { type RevisionGaps, Sweeper } from '../mvcc/index.js'
 import type { CallerOptions, CallOptions } from '../store.js'
 import type { SpaceReclaims } from './space-reclaims.js'
 import { StoredRetention, type StoredTimes } from './stored-retention.js'
@@ -50,7 +49,6 @@ export class Compactions {
   readonly #sweeper: Sweeper
   readonly #stopAutomatic: () => void
   readonly #closing = new CancelSource()
-  #sweepTurn: Pause
   #sweepTimer: Timer | undefined
   #offsetWait: { readonly over: Promise<void>; readonly skip: CancelSource } | undefined
   #physicalRequests = 0
@@ -59,20 +57,16 @@ export class Compactions {
   constructor(parts: CompactionParts) {
     this.#parts = parts
     this.#space = parts.reclaims
-    this.#sweepTurn = parts.backgroundTurn
     this.#sweeper = new Sweeper(
       parts.engine,
       parts.state.keyValues,
-      () => this.#sweepTurn(),
+      parts.backgroundTurn,
       this.#space,
       () => this.#physicalRequests > 0 || this.#isShortOfDisk,
       parts,
     )
     this.#stopAutomatic = this.#startAutomatic()
-    parts.state.onCompaction(() => {
-      this.#sweepTurn = this.#nextSweepTurn()
-      this.#startOffsetWait()
-    })
+    parts.state.onCompaction(() => this.#startOffsetWait())
     parts.state.onCompacted(() => void this.#sweepBehind())
   }
 
@@ -83,14 +77,6 @@ export class Compactions {
 
   get isDiskFull(): boolean {
     return this.#parts.space.isLow('records')
-  }
-
-  /** Whether the disk space or memory that a compaction frees may be needed soon. */
-  get isShortOfSpace(): boolean {
-    const { state, space, memoryBudgetBytes } = this.#parts
-    if (space.isNearlyFull || this.#isShortOfDisk) return true
-    // Compacted history occupies memory until it is swept.
-    return ampleMemoryRatio * state.keyValues.usageAt(0).footprint.totalBytes > memoryBudgetBytes()
   }
 
   /** Ends the {@link offsetWait}, if any. */
@@ -137,22 +123,7 @@ export class Compactions {
       this.hurry()
       await this.#sweep(requestedSweepRetries)
     }
-    // Rows that are still there would be rewritten. The sweep reports its own failure.
-    await this.#sweeper.removing?.catch(() => {})
     await this.#space.reclaim()
-  }
-
-  /** A sweep that a compaction finds unfinished is not spread, so that no backlog builds up. */
-  #nextSweepTurn(): Pause {
-    const { clock, state, backgroundTurn } = this.#parts
-    if (this.#sweeper.removing !== undefined) return backgroundTurn
-    return spreadTurnOf({
-      clock,
-      backgroundTurn,
-      appliedIndex: () => state.appliedIndex,
-      isAwaited: () =>
-        this.#physicalRequests > 0 || this.#defragmenting !== undefined || !this.#mayWait,
-    })
   }
 
   /** A compaction during the wait does not extend it, so frequent ones cannot starve the sweep. */
@@ -171,8 +142,11 @@ export class Compactions {
   }
 
   get #mayWait(): boolean {
-    const { rowBytes } = this.#parts.state.keyValues
-    return !this.#closing.aborted && rowBytes >= minOffsetBytes && !this.isShortOfSpace
+    const { state, space, memoryBudgetBytes } = this.#parts
+    if (this.#closing.aborted || state.keyValues.rowBytes < minOffsetBytes) return false
+    if (space.isNearlyFull || this.#isShortOfDisk) return false
+    // Compacted history occupies memory until it is swept.
+    return ampleMemoryRatio * state.keyValues.usageAt(0).footprint.totalBytes <= memoryBudgetBytes()
   }
 
   get #isShortOfDisk(): boolean {

@@ -11,9 +11,7 @@ import type { Compactions } from './compaction.js'
 type HashesParts = Pick<
   StoreContext,
   'engine' | 'state' | 'node' | 'headers' | 'clock' | 'nextTurn' | 'backgroundTurn'
-> & {
-  readonly compactions: Pick<Compactions, 'offsetWait' | 'hurry' | 'isDiskFull' | 'isShortOfSpace'>
-}
+> & { readonly compactions: Pick<Compactions, 'offsetWait' | 'hurry' | 'isDiskFull'> }
 
 export interface HashOptions extends CallOptions {
   /** Recompute the hash even if one is cached for this revision. */
@@ -185,10 +183,7 @@ export class Hashes {
       clock,
       backgroundTurn,
       appliedIndex: () => state.appliedIndex,
-      isAwaited: () =>
-        this.#waiting > 0 ||
-        state.compactedRevision > revision ||
-        this.#parts.compactions.isShortOfSpace,
+      isAwaited: () => this.#waiting > 0 || state.compactedRevision > revision,
     })
     const pause = async () => {
       if (offsetWait !== undefined) await offsetWait

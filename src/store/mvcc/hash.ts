@@ -33,10 +33,6 @@ export interface StateHash {
 }
 
 const bytesPerTurn = 256 * 1024
-/** A request waits for the current step of a compaction's hash, which takes about 0.5 ms at this size. */
-const shortStepBytes = 64 * 1024
-/** A larger store needs longer steps, to finish while its hash is still spread out. */
-const maxShortSteps = 2048
 const startOfHash = crc32c(Buffer.from('key'))
 const maxPendingBytes = 16 * 1024
 /** A longer value is hashed where it is. */
@@ -88,8 +84,7 @@ export async function hashOfCompaction(
   // Wait for other hashes before starting the scan, since an open scan keeps LevelDB from deleting
   // files.
   await pause()
-  const stepBytes = Math.max(Math.ceil(reader.index.known.bytes / maxShortSteps), shortStepBytes)
-  const { hash } = await scan.run(hashRevision, Math.min(stepBytes, bytesPerTurn))
+  const { hash } = await scan.run(hashRevision)
   return { hash, hashRevision, revision, compactedRevision }
 }
 
@@ -139,16 +134,12 @@ class ChangeHash {
   }
 
   /** Compacted changes are included only if they are live at `livingAt`. */
-  async run(
-    livingAt: number,
-    chunkBytes = bytesPerTurn,
-  ): Promise<{ hash: number; isAnyLive: boolean }> {
+  async run(livingAt: number): Promise<{ hash: number; isAnyLive: boolean }> {
     const checksum = new ChangeChecksum()
     // It matters only after a compaction, and costs an index lookup per change until one is found.
     let isAnyLive = this.#compactedRevision <= 0
     const tally = emptyTally()
-    const range = { ...changeRows(0, this.#revision + 1), chunkBytes }
-    await eachRow(this.#view, range, this.#pause, (row) => {
+    await eachRow(this.#view, changeRows(0, this.#revision + 1), this.#pause, (row) => {
       this.#census.add(tally, row)
       const isCompacted = mainOf(row.key) <= this.#compactedRevision
       const isLive = (isCompacted || !isAnyLive) && this.#isLive(row, livingAt)
@@ -206,11 +197,10 @@ async function eachRow(
   pause: Pause,
   visit: (row: Row) => void,
 ): Promise<void> {
-  const { chunkBytes = bytesPerTurn } = range
   for await (const rows of readRows(view, { ...range, priority: 'background' })) {
     let bytes = 0
     for (const row of rows) {
-      if (bytes >= chunkBytes) {
+      if (bytes >= bytesPerTurn) {
         bytes = 0
         await pause()
       }

@@ -49,7 +49,6 @@ export class Sweeper {
   readonly #reclaimer: Pick<Engine, 'reclaim'>
   readonly #needsSpace: () => boolean
   #running: Promise<void> | undefined
-  #removing: Promise<void> | undefined
   readonly #stop = new CancelSource()
   readonly #disk: SweptDisk | undefined
   #wasteBytes: number
@@ -83,11 +82,6 @@ export class Sweeper {
     return this.#wasteBytes + this.#uncountedBytes >= minUrgentBytes
   }
 
-  /** Set while a sweep removes rows, which it does before it reclaims their space. */
-  get removing(): Promise<void> | undefined {
-    return this.#removing
-  }
-
   /**
    * Resolves once all compacted rows are removed and, if worthwhile, the reclaimer has returned.
    * @throws MetastoreError `server-stopped`, `no-space`, `disk-failed`, `data-corrupt`
@@ -110,23 +104,14 @@ export class Sweeper {
   async #run(): Promise<void> {
     // Sizes are measured asynchronously. Start now so that they are fresh after the sweep.
     this.#engine.sizes()
-    try {
-      this.#removing = this.#removeRows()
-      await this.#removing
-    } finally {
-      this.#removing = undefined
-    }
-    await this.#engine.flush()
-    await this.#reclaim()
-  }
-
-  async #removeRows(): Promise<void> {
     for (let turn = 1; this.#target.canSweep; turn++) {
       await this.#nextTurn()
       this.#throwIfStopped()
       this.#wasteBytes += this.#target.sweep(changesPerTurn)
       if (turn % turnsPerFlush === 0) await this.#engine.flush()
     }
+    await this.#engine.flush()
+    await this.#reclaim()
   }
 
   async #reclaim(): Promise<void> {

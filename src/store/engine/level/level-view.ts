@@ -447,8 +447,7 @@ function sizeOf(entries: readonly Entry[]): number {
 }
 
 /** Byte limit per chunk. LevelDB returns fewer rows than requested once it is exceeded. */
-function chunkBytesOf({ priority, chunkBytes }: RowRange): number {
-  if (chunkBytes !== undefined) return chunkBytes
+function chunkBytesOf({ priority }: RowRange): number {
   if (priority === 'start') return 1024 * 1024
   return priority === 'background' ? 256 * 1024 : 64 * 1024
 }
