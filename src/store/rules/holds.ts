@@ -1,3 +1,4 @@
+import { abortable, writeCanceledError } from '../../base/async/cancel-signal.js'
 import { type ByteString, prefixEnd } from '../../base/encoding/bytes.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
 import type { Command } from '../../wire/index.js'
@@ -33,6 +34,7 @@ export class Holds {
   readonly #clock: Clock
   readonly #room: WaitingRoom
   readonly #holds = new Map<ByteString, Hold>()
+  readonly #waited = new WeakSet<Command>()
   #isClosed = false
 
   constructor(clock: Clock, room: WaitingRoom) {
@@ -50,12 +52,24 @@ export class Holds {
     return this.#holds.size > 0 && this.#holdsOf(command).length > 0
   }
 
-  /** Waits for the current holds, and for no later one. A hold without room ends, so that no write fails. */
-  async wait(command: Command, write: QueuedWrite): Promise<void> {
+  /**
+   * Waits for the current holds, unless the command has waited before. A hold without room ends, so
+   * that no write fails. The write passes a hold unless that encloses all the `lanes` that it
+   * occupies, because it would otherwise delay the writes of other prefixes.
+   */
+  async wait(
+    command: Command,
+    write: QueuedWrite,
+    lanes: readonly ByteString[] = [],
+  ): Promise<void> {
+    if (this.#waited.has(command)) return
     for (const [prefix, hold] of this.#holdsOf(command)) {
       if (this.#holds.get(prefix) !== hold) continue
+      if (!lanes.every((lane) => lane.startsWith(prefix))) continue
       if (!this.#room.hasRoom(hold.load, write)) this.#end(prefix)
-      await this.#room.wait(hold.load, write, hold.ended.promise)
+      this.#waited.add(command)
+      const ended = abortable(hold.ended.promise, write.signal, writeCanceledError)
+      await this.#room.wait(hold.load, write, ended)
     }
   }
 

@@ -322,7 +322,7 @@ export class RuleGate {
       const approved = Command.create({ ...command, header })
       makeRequire(approved, rulesVersion)
       // A hold may have begun while the write was in its lanes.
-      if (this.#holds.covers(command)) await this.#holds.wait(command, queued)
+      if (this.#holds.covers(command)) await this.#holds.wait(command, queued, prefixes)
       return write.submit(approved)
     }
     const wait = () => this.#turns.wait(prefixes, options.signal)

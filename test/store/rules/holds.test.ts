@@ -18,7 +18,7 @@ async function startBusy(keys: number, checkMs: number) {
   const started = await startWithRules(3)
   const { cluster, leader, wait, checkerOf } = started
   for (let first = 0; first < keys; first += 100) {
-    const success = Array.from({ length: 100 }, (_, at) => putOp(`shop/k${first + at}`, '0'))
+    const success = Array.from({ length: 100 }, (_, at) => putOp(`org/shop/k${first + at}`, '0'))
     await wait(leader.txn({ success }))
   }
   const setter = await cluster.follower()
@@ -31,7 +31,11 @@ function keepWriting({ cluster: { clock } }: Started, stores: readonly Store[], 
   const latencies: Promise<number>[] = []
   const next = (): void => {
     const [count, startMs] = [latencies.length, clock.nowMs()]
-    const done = put(stores[count % stores.length] as Store, `shop/k${count % 100}`, `${count + 1}`)
+    const done = put(
+      stores[count % stores.length] as Store,
+      `org/shop/k${count % 100}`,
+      `${count + 1}`,
+    )
     latencies.push(done.then(() => clock.nowMs() - startMs))
     timer = clock.schedule(1000 / perSecond, next)
   }
@@ -55,7 +59,7 @@ function loseOnce(
       checker.before = undefined
       return then()
     }
-    return put(leader, 'shop/k0', '1')
+    return put(leader, 'org/shop/k0', '1')
   }
 }
 
@@ -69,16 +73,27 @@ describe('a schema for a busy prefix', () => {
   ])('is set, and writes wait only for its check: %o', async (load) => {
     await using started = await startBusy(load.keys, load.checkMs)
     const { cluster, setter, others, wait, checkerOf } = started
-    if (load.isReplaced) await wait(setSchema(setter, 'shop/', { type: 'object' }))
+    if (load.isReplaced) await wait(setSchema(setter, 'org/shop/', { type: 'object' }))
     // Writes in a lane overlap the start of the hold.
     const slow = () => pause(cluster.clock, 1, undefined)
     if (load.isReplaced) for (const store of others) checkerOf(store).before = slow
     const writers = keepWriting(started, others, load.perSecond)
-    await wait(setSchema(setter, 'shop/', integers))
+    await wait(setSchema(setter, 'org/shop/', integers))
     expect(await wait(writers.stop())).toBeLessThan(load.checkMs + 200)
     expect(checkerOf(setter).checks).toBe(load.isReplaced ? 3 : 2)
     for (const store of cluster.all())
-      expect(await rejection(wait(put(store, 'shop/k0', 'text')))).toBe('schema-violation')
+      expect(await rejection(wait(put(store, 'org/shop/k0', 'text')))).toBe('schema-violation')
+  })
+
+  test('is set under an outer schema', async () => {
+    await using started = await startBusy(100, 100)
+    const { cluster, setter, others, wait, checkerOf } = started
+    await wait(setSchema(setter, 'org/', { type: 'object' }))
+    for (const store of others) checkerOf(store).before = () => pause(cluster.clock, 5, undefined)
+    const writers = keepWriting(started, others, 100)
+    await wait(setSchema(setter, 'org/shop/', integers))
+    expect(await wait(writers.stop())).toBeLessThan(1000)
+    expect(await rejection(wait(put(setter, 'org/shop/k0', 'text')))).toBe('schema-violation')
   })
 
   test('checks the writes that waited for it, and holds back no others', async () => {
@@ -89,13 +104,13 @@ describe('a schema for a busy prefix', () => {
     let othersMs: number | undefined
     loseOnce(started, async () => {
       const startMs = cluster.clock.nowMs()
-      held.push(...cluster.all().map((store) => rejection(put(store, 'shop/k1', 'text'))))
-      await put(leader, 'shops', 'text')
-      await leader.put({ key: bytes('shop/lock'), lease })
-      await leader.deleteRange({ key: bytes('shop/lock') })
+      held.push(...cluster.all().map((store) => rejection(put(store, 'org/shop/k1', 'text'))))
+      await put(leader, 'org/shops', 'text')
+      await leader.put({ key: bytes('org/shop/lock'), lease })
+      await leader.deleteRange({ key: bytes('org/shop/lock') })
       othersMs = cluster.clock.nowMs() - startMs
     })
-    await wait(setSchema(setter, 'shop/', integers))
+    await wait(setSchema(setter, 'org/shop/', integers))
     expect(await wait(Promise.all(held))).toEqual(Array(3).fill('schema-violation'))
     expect(othersMs).toBeLessThan(100)
   })
@@ -103,18 +118,39 @@ describe('a schema for a busy prefix', () => {
   test('holds back a write that was already being checked', async () => {
     await using started = await startBusy(100, 0)
     const { cluster, leader, setter, others, wait, checkerOf } = started
-    await wait(setSchema(setter, 'shop/', { type: 'object' }))
+    await wait(setSchema(setter, 'org/shop/', { type: 'object' }))
     const writer = others.find((store) => store !== leader) as Store
     const verdict = Promise.withResolvers<void>()
     checkerOf(writer).before = () => verdict.promise
-    const written = rejection(put(writer, 'shop/k1', 'text'))
+    const written = rejection(put(writer, 'org/shop/k1', 'text'))
     await wait(pause(cluster.clock, 10, undefined))
     loseOnce(started, () => {
       verdict.resolve()
       return pause(cluster.clock, 100, undefined)
     })
-    await wait(setSchema(setter, 'shop/', integers))
+    await wait(setSchema(setter, 'org/shop/', integers))
     expect(await wait(written)).toBe('schema-violation')
+  })
+
+  test('does not delay a sibling under an outer schema', async () => {
+    await using started = await startBusy(100, 0)
+    const { cluster, leader, setter, others, wait, checkerOf } = started
+    await wait(setSchema(setter, 'org/', { type: 'object' }))
+    const writer = others.find((store) => store !== leader) as Store
+    const verdict = Promise.withResolvers<void>()
+    checkerOf(writer).before = () => verdict.promise
+    const written = put(writer, 'org/shop/k1', '1')
+    await wait(pause(cluster.clock, 10, undefined))
+    let siblingMs: number | undefined
+    loseOnce(started, async () => {
+      verdict.resolve()
+      const startMs = cluster.clock.nowMs()
+      await put(writer, 'org/blog/k', '1')
+      siblingMs = cluster.clock.nowMs() - startMs
+    })
+    await wait(setSchema(setter, 'org/shop/', integers))
+    await wait(written)
+    expect(siblingMs).toBeLessThan(100)
   })
 
   test.each(['is cut off', 'is canceled'])('frees the prefix if its request %s', async (fault) => {
@@ -126,10 +162,10 @@ describe('a schema for a busy prefix', () => {
       if (fault === 'is cut off') cluster.network.isolate(idOf(setter))
       else source.abort(undefined)
       const startMs = cluster.clock.nowMs()
-      await put(leader, 'shop/k1', 'text')
+      await put(leader, 'org/shop/k1', 'text')
       latency.resolve(cluster.clock.nowMs() - startMs)
     })
-    const request = { prefix: bytes('shop/'), setSchema: schemaOf(integers) }
+    const request = { prefix: bytes('org/shop/'), setSchema: schemaOf(integers) }
     const failed = rejection(setter.rules.change(request, { signal: source }))
     expect(await wait(latency.promise)).toBeGreaterThan(400)
     expect(await latency.promise).toBeLessThan(600)
@@ -146,7 +182,7 @@ describe('a hold', () => {
     const clock = new FakeClock()
     const holds = new Holds(clock, new WaitingRoom(2 ** 30))
     holds.record(conflict)
-    const wait = () => holds.wait(command, { sizeBytes: 1 }).then(() => clock.nowMs())
+    const wait = () => holds.wait({ ...command }, { sizeBytes: 1 }).then(() => clock.nowMs())
     return { clock, holds, wait }
   }
 
@@ -165,6 +201,29 @@ describe('a hold', () => {
     expect(holds.covers(command)).toBe(true)
     expect(new Set(await Promise.all([...waiting, wait()]))).toEqual(new Set([0]))
     expect(holds.covers(command)).toBe(false)
+  })
+
+  test('delays a write only once', async () => {
+    const { clock, holds } = start()
+    const twice = holds.wait(command, { sizeBytes: 1 }).then(async () => {
+      holds.record(conflict)
+      await holds.wait(command, { sizeBytes: 1 })
+      return clock.nowMs()
+    })
+    await clock.advance(10_000)
+    expect(await twice).toBe(1000)
+  })
+
+  test('gives up the place of a canceled write', async () => {
+    const { holds, wait } = start()
+    const signal = new CancelSource()
+    const canceled = Array.from({ length: 1000 }, () =>
+      holds.wait({ ...command }, { sizeBytes: 1, signal }).catch(() => 'canceled'),
+    )
+    signal.abort(undefined)
+    expect(new Set(await Promise.all(canceled))).toEqual(new Set(['canceled']))
+    void wait()
+    expect(holds.covers(command)).toBe(true)
   })
 
   test('ends when the member stops', async () => {
