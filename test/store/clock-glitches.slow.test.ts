@@ -33,7 +33,7 @@ class Member {
       memberId: 1n,
       voters: () => [1n],
     })
-    const versions = { isRequired: () => false } as never
+    const versions = { isRequired: () => false, canRequire: () => true } as never
     this.stamps = new Stamps({
       time,
       versions,
