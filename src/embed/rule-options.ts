@@ -1,13 +1,15 @@
 import * as v from 'valibot'
-import type { CancelSignal } from '../base/async/cancel-signal.js'
 import { asProgram } from '../base/caller.js'
+import { toByteString } from '../base/encoding/bytes.js'
 import { quote } from '../base/encoding/quoting.js'
-import { isTemporary } from '../base/errors/error-kinds.js'
-import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
-import { sleep } from '../base/time/timers.js'
+import { configurationError, hasCode, MetastoreError, messageOf } from '../base/errors/errors.js'
+import { isBookkeeping } from '../domain/keys/client-keys.js'
+import { maxSchemaBytes } from '../domain/rules/rule-limits.js'
+import { workerChecker } from '../schema/worker-checker.js'
 import type { StoreRules } from '../store/index.js'
+import { heapBytes } from '../system/heap.js'
 import { emptyLevelProblem, folderOf } from '../transfer/keys/prefix-rule.js'
-import type { ChangeRuleRequest } from '../wire/index.js'
+import type { ChangeRuleRequest, PutRequest } from '../wire/index.js'
 
 /** The limits of a prefix. Set at least one. */
 export interface QuotaOptions {
@@ -41,8 +43,6 @@ interface OptionRule {
   readonly request: Pick<ChangeRuleRequest, 'prefix'> & Partial<ChangeRuleRequest>
 }
 
-const retryMs = 50
-
 /**
  * The rules of the `schemas` and `quotas` options.
  * @internal
@@ -73,28 +73,45 @@ export class OptionRules {
       try {
         if (!(await isStored(stored, request))) await stored.change(request, asProgram)
       } catch (error) {
-        if (!hasCode(error, 'invalid-rule')) throw error
-        throw configurationError(`${option}: ${error.message}`, error)
+        throw inOption(option, error)
       }
     }
   }
 
-  /** Like {@link set}, but waits for a quorum, and for a new cluster to agree on its version. */
-  async setWhenPossible(
-    stored: () => StoreRules,
-    closed: CancelSignal,
-    onRetry: (error: unknown) => void = () => {},
-  ): Promise<void> {
-    for (;;) {
-      try {
-        return await this.set(stored())
-      } catch (error) {
-        if (!isTemporary(error) || closed.aborted) throw error
-        onRetry(error)
-        await sleep(retryMs)
+  /**
+   * Checks the puts of a seed against the schemas, without storing either.
+   * @throws MetastoreError `configuration-invalid`, `schema-violation`, `schema-check-failed`
+   */
+  async check(puts: readonly PutRequest[]): Promise<void> {
+    const entries = puts
+      .filter((put) => !isBookkeeping(put))
+      .map(({ key, value }) => ({ key: toByteString(key), value: toByteString(value) }))
+    const checker = workerChecker({ totalBytes: maxSchemaBytes, maxHeapBytes: heapBytes() })
+    try {
+      for (const { option, request } of this.#rules) {
+        if (request.setSchema === undefined) continue
+        const prefix = toByteString(request.prefix)
+        const schema = { ...request.setSchema, exactFormats: true }
+        const settings = entries.filter(({ key }) => key.startsWith(prefix))
+        const { count, violations } = await checker
+          .check({ prefix, schema, schemaDigest: prefix, isNew: true, settings })
+          .catch((error: unknown) => Promise.reject(inOption(option, error)))
+        if (count === 0) continue
+        const problems = violations.map(({ message }) => message).join('; ')
+        throw new MetastoreError(
+          'schema-violation',
+          `the seed does not match ${option}: ${problems}`,
+        )
       }
+    } finally {
+      await checker.close()
     }
   }
+}
+
+function inOption(option: string, error: unknown): unknown {
+  if (!hasCode(error, 'invalid-rule')) return error
+  return configurationError(`${option}: ${error.message}`, error)
 }
 
 /** @internal */

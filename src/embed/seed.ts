@@ -1,19 +1,19 @@
 import { Mutex } from '../base/async/mutex.js'
 import { asProgram, topicController } from '../base/caller.js'
 import { quote } from '../base/encoding/quoting.js'
-import { configurationError, hasCode, messageOf } from '../base/errors/errors.js'
+import { configurationError, hasCode, MetastoreError, messageOf } from '../base/errors/errors.js'
 import { isUint8Array } from '../base/runtime/realm.js'
 import { monotonicMs, sleep } from '../base/time/timers.js'
-import type { StoreRules } from '../store/index.js'
+import type { SetupStore, StoreRules } from '../store/index.js'
 import type { ProgramStore } from '../store/serving/wrap-store.js'
-import { AlarmAction, PutRequest, RequestOp } from '../wire/index.js'
+import { AlarmAction, isCreatedAt, PutRequest, putOp } from '../wire/index.js'
 import { OptionRules, type RuleOptions, removeAllRules } from './rule-options.js'
 
 /** Keys and values. Strings and bytes are stored as is, and anything else as JSON. */
 export type Seed = Readonly<Record<string, unknown>>
 
 /** The puts of a seed, divided into transactions that a server accepts. */
-type SeedTransactions = readonly (readonly RequestOp[])[]
+type SeedTransactions = readonly (readonly PutRequest[])[]
 
 interface SeedLimits {
   /** Operations in one transaction. */
@@ -41,19 +41,24 @@ const firstKey = Buffer.of(0)
 /** Range end that selects all keys from the start key onward. */
 const noEnd = Buffer.of(0)
 
+/** Includes the comparison that guards the put. */
+function sizeOf(put: PutRequest): number {
+  return PutRequest.encode(put).length + put.key.length + 2 * encodingOverheadBytes
+}
+
 function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
-  const transactions: RequestOp[][] = []
+  const transactions: PutRequest[][] = []
   let sizeBytes = Number.POSITIVE_INFINITY
   for (const [key, value] of Object.entries(seed)) {
-    const requestPut = PutRequest.create({ key: Buffer.from(key), value: seedValue(key, value) })
-    const putBytes = PutRequest.encode(requestPut).length + encodingOverheadBytes
+    const put = PutRequest.create({ key: Buffer.from(key), value: seedValue(key, value) })
+    const putBytes = sizeOf(put)
     const last = transactions.at(-1)
     const fits = sizeBytes + putBytes <= limits.maxRequestBytes
     if (last !== undefined && fits && last.length < limits.maxTxnOps) {
-      last.push(RequestOp.create({ requestPut }))
+      last.push(put)
       sizeBytes += putBytes
     } else {
-      transactions.push([RequestOp.create({ requestPut })])
+      transactions.push([put])
       sizeBytes = encodingOverheadBytes + putBytes
     }
   }
@@ -67,7 +72,9 @@ function seedTransactions(seed: Seed, limits: SeedLimits): SeedTransactions {
 export class SeedData {
   readonly rules: OptionRules
   readonly #transactions: SeedTransactions
+  readonly #maxRequestBytes: number
   readonly #resetting = new Mutex()
+  #isDue = false
 
   /** @throws MetastoreError `configuration-invalid` for a value that JSON cannot represent */
   constructor(
@@ -76,10 +83,47 @@ export class SeedData {
   ) {
     this.rules = new OptionRules(rules)
     this.#transactions = seedTransactions(seed, limits)
+    this.#maxRequestBytes = limits.maxRequestBytes
+  }
+
+  /**
+   * Settles whether the seed is due. Call it before clients are served, as their writes would make the
+   * cluster look used.
+   * @param isKept whether the data would outlive a failed start, and so hide a corrected seed
+   * @throws MetastoreError `request-too-large`, and the errors of {@link OptionRules.check}
+   */
+  async prepare(store: SetupStore, caughtUp: Promise<void>, isKept: boolean): Promise<void> {
+    const revision = async (): Promise<number> =>
+      (await store.range({ key: firstKey, serializable: true }, asProgram)).header?.revision ?? 0
+    if (this.#transactions.length === 0 || (await revision()) > 1) return
+    await caughtUp
+    // Each transaction adds a revision to the first, so another member has finished by then.
+    if ((await revision()) > this.#transactions.length) return
+    if (isKept) await this.#check()
+    this.#isDue = true
+  }
+
+  /** Seeds a new cluster. Its other members do so too, and their programs may already be writing. */
+  async writeIfDue(store: ProgramStore): Promise<void> {
+    if (!this.#isDue) return
+    for (const puts of this.#transactions) {
+      const compare = puts.map(({ key }) => isCreatedAt(key, 0))
+      await store.txn({ compare, success: puts.map(putOp) }, asProgram)
+    }
+  }
+
+  async #check(): Promise<void> {
+    const puts = this.#transactions.flat()
+    const large = puts.find((put) => encodingOverheadBytes + sizeOf(put) > this.#maxRequestBytes)
+    if (large !== undefined) {
+      const message = `seed: the value of ${quote(`${large.key}`)} does not fit in a request of ${this.#maxRequestBytes} bytes; raise maxRequestBytes`
+      throw new MetastoreError('request-too-large', message)
+    }
+    await this.rules.check(puts)
   }
 
   async write(store: ProgramStore): Promise<void> {
-    for (const success of this.#transactions) await store.txn({ success: [...success] }, asProgram)
+    for (const puts of this.#transactions) await store.txn({ success: puts.map(putOp) }, asProgram)
   }
 
   /**

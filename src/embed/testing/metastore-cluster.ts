@@ -8,6 +8,7 @@ import { system } from '../../system/index.js'
 import { configurationFrom, Metastore, type MetastoreOptions } from '../metastore.js'
 import { SeedData } from '../seed.js'
 import { clockUserOf, type TestClock } from '../test-clock.js'
+import { whenPossible } from '../when-possible.js'
 import { freePorts } from './free-ports.js'
 import { MemoryDisk } from './memory-disk.js'
 import { Partitions, partitionedNetwork } from './partitions.js'
@@ -214,7 +215,7 @@ export class MetastoreCluster implements AsyncDisposable {
     const timeout = { clock: systemClock, timeoutMs: leaderTimeoutMs }
     await this.#processRef.during(
       withDeadline(timeout, (late) =>
-        this.#seedData.rules.setWhenPossible(() => replicatedStore.rules, late),
+        whenPossible(() => this.#seedData.rules.set(replicatedStore.rules), late),
       ),
     )
     if (this.#clock === undefined) return
