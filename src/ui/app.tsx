@@ -1,8 +1,9 @@
-import { useCallback, useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks'
+import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { Banner, describeOutage } from './banner.js'
 import { shown } from './base/bytes.js'
 import { useConfirmation } from './base/confirmation.js'
 import { useKeptFocus } from './base/focus.js'
+import { GuardedServer } from './base/guarded-server.js'
 import { type Surroundings, SurroundingsContext } from './base/hooks.js'
 import { Icon } from './base/icon.js'
 import { type Route, useRoute } from './base/route.js'
@@ -11,6 +12,8 @@ import { BlockedAddress } from './blocked-address.js'
 import { LinkedRevision } from './changes/linked-revision.js'
 import { RecentChanges } from './changes/recent-changes.js'
 import { Head, pages } from './head.js'
+import { Drafts, DraftsContext } from './keys/drafts.js'
+import { DraftsButton } from './keys/drafts-button.js'
 import { Keys } from './keys/keys.js'
 import { LeasesPage } from './leases/leases.js'
 import { Samples } from './overview/metrics.js'
@@ -29,13 +32,11 @@ export function App() {
   const [mayEdit, setMayEdit] = useState(isLocal)
   // The next user does not inherit editing, and a login never turns it on.
   useLayoutEffect(() => setMayEdit((last) => last && isLocal), [userChanges])
+  const drafts = useMemo(() => new Drafts(), [userChanges])
   return (
-    <Workspace
-      key={userChanges}
-      session={session}
-      mayEdit={mayEdit}
-      onToggleEditing={() => setMayEdit(!mayEdit)}
-    />
+    <DraftsContext.Provider key={userChanges} value={drafts}>
+      <Workspace session={session} mayEdit={mayEdit} onToggleEditing={() => setMayEdit(!mayEdit)} />
+    </DraftsContext.Provider>
   )
 }
 
@@ -49,8 +50,15 @@ interface WorkspaceProps {
 function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
   const [samples] = useState(() => new Samples())
   const [said, setSaid] = useState<Said>()
-  const { server, status, identity, error, needsLogIn = false } = session
-  const { loggedInAs } = server
+  const [entryStates] = useState(() => new Map<string, unknown>())
+  const { status, identity, error, needsLogIn = false } = session
+  const mayWrite = useRef(mayEdit)
+  mayWrite.current = mayEdit
+  const server = useMemo(
+    () => new GuardedServer(session.server, () => mayWrite.current),
+    [session.server],
+  )
+  const { loggedInAs } = session.server
   const certificateName = loggedInAs === undefined ? identity?.user : undefined
   const [wantsLogIn, setWantsLogIn] = useState(false)
   const showsLogIn = needsLogIn || (wantsLogIn && certificateName !== undefined)
@@ -70,7 +78,7 @@ function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
   const revision = status?.header.revision ?? '0'
   const isConnected = error === undefined && !needsLogIn
   const surroundings = useMemo(
-    () => ({ server, status, isConnected, revision, mayEdit, tell, confirm }),
+    () => ({ server, status, isConnected, revision, mayEdit, tell, confirm, entryStates }),
     [server, status, isConnected, revision, mayEdit, tell, confirm],
   )
   return (
@@ -79,6 +87,7 @@ function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
         Skip to content
       </button>
       <Head current={current}>
+        <DraftsButton isHidden={!showsPage} />
         <LockButton isUnlocked={mayEdit} onClick={onToggleEditing} />
         {loggedInAs !== undefined && <Account user={loggedInAs} onLogOut={session.logOut} />}
       </Head>
@@ -100,7 +109,7 @@ function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
             onCancel={needsLogIn ? undefined : () => setWantsLogIn(false)}
           />
         )}
-        {/* Keep the view mounted so that drafts survive a new login of the same user. */}
+        {/* Keep the view mounted so that its state survives a new login of the same user. */}
         {status !== undefined && (
           <div class="page" hidden={!showsPage}>
             <Page route={route} samples={samples} />

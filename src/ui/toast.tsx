@@ -1,4 +1,5 @@
 import { useEffect } from 'preact/hooks'
+import { useSurroundings } from './base/hooks.js'
 import { Icon } from './base/icon.js'
 
 /** A toast message. */
@@ -11,6 +12,7 @@ export interface Said {
 const shownForMs = 10_000
 
 export function Toast({ said, onGone }: { readonly said: Said | undefined; onGone(): void }) {
+  const { mayEdit } = useSurroundings()
   useEffect(() => {
     if (said === undefined) return undefined
     const timer = setTimeout(onGone, shownForMs)
@@ -21,7 +23,7 @@ export function Toast({ said, onGone }: { readonly said: Said | undefined; onGon
       {said !== undefined && (
         <div>
           <span>{said.text}</span>
-          {said.undo !== undefined && (
+          {mayEdit && said.undo !== undefined && (
             <button
               type="button"
               onClick={() => {

@@ -235,28 +235,39 @@ describe('a leased key', () => {
 })
 
 describe('an unsaved draft', () => {
-  test('is left only after a confirmation', async () => {
-    await page.goto(`${served.url}/#/keys/other`)
-    await page.getByRole('heading', { name: 'other' }).waitFor()
+  test('survives other keys and views, and a reload asks first', async () => {
     await open('a')
     await type('b')
-    const url = page.url()
     for (const leave of [
       () => page.getByRole('treeitem', { name: 'other' }).click(),
       () => link('Topics').click(),
-      () => page.evaluate('history.back()'),
-      () => page.evaluate('location.reload()'),
+      () => link('History').click(),
     ]) {
-      await answerDialog(page, 'dismiss', leave)
-      await expect.poll(() => page.evaluate('location.href')).toBe(url)
-      expect(await editor().innerText()).toBe('ab')
+      await leave()
+      await editor().waitFor({ state: 'hidden' })
+      await button('1 draft').waitFor()
+      await page.goBack()
+      await editor().getByText('ab').waitFor()
     }
-    await link('History').click()
-    await link('Value').click()
-    expect(await editor().innerText()).toBe('ab')
-    await answerDialog(page, 'accept', () => page.evaluate('history.go(-3)'))
-    await page.getByRole('heading', { name: 'other' }).waitFor()
     await link('Topics').click()
+    await answerDialog(page, 'dismiss', () => page.evaluate('location.reload()'))
+    await button('1 draft').click()
+    await page.getByRole('dialog').getByRole('link', { name: key }).click()
+    await expectSaved('ab')
+    expect(await button('1 draft').count()).toBe(0)
+  })
+
+  test('goes with its deleted key, and returns with Undo', async () => {
+    await open('a')
+    await type('b')
+    await button('Delete').click()
+    await page.getByText(`Deleted ${key} and your draft.`).waitFor()
+    await page.getByText('This key does not exist.').waitFor()
+    expect(await page.getByRole('alert').count()).toBe(0)
+    await button('Undo').click()
+    await editor().getByText('ab').waitFor()
+    expect(await page.getByRole('alert').count()).toBe(0)
+    await expectSaved('ab')
   })
 })
 

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MetastoreCluster } from '../../src/embed/testing/metastore-cluster.js'
 import { bytes } from '../support/requests.js'
 import { launchBrowser, passTimeUntil, post, serveKeys, visit, visitWithClock } from './browser.js'
@@ -49,11 +49,83 @@ test('edits through two members conflict, and each user sees the result', async 
   await value(one.page).fill('81')
   await value(other.page).fill('82')
   await button(one.page, 'Save').click()
-  await other.page.getByText('Another client modified this key.').waitFor()
+  await other.page.getByText('This key was modified while you were editing.').waitFor()
   expect(await stored(third)).toEqual(['port=81@2'])
   await button(other.page, 'Overwrite').click()
   await value(one.page).getByText('82').waitFor()
   expect(await stored(third)).toEqual(['port=82@3'])
+})
+
+describe('a leader change during a save', () => {
+  async function editPort(url: string) {
+    await put(url, 'app/port', '80')
+    const visitor = await visit(browser, `${url}/#/keys/app%2Fport`)
+    const value = visitor.page.getByRole('textbox', { name: 'Value of app/port' })
+    await value.fill('81')
+    return Object.assign(visitor, { value })
+  }
+
+  test('keeps the draft if the write is lost with the old leader', async () => {
+    await using cluster = await MetastoreCluster.create(3)
+    const { name, endpoints } = await cluster.leader()
+    const { url } = await followerOf(cluster)
+    await using visitor = await editPort(`http://${endpoints[0]}`)
+    const { page, value } = visitor
+    await page.route(
+      '**/kv/txn',
+      (route) => {
+        cluster.partition([name])
+        return route.continue()
+      },
+      { times: 1 },
+    )
+    await button(page, 'Save').click()
+    await page.getByText('Not confirmed:').waitFor()
+    await put(url, 'other', 'written by the next leader')
+    cluster.heal()
+    await page.getByText('Not saved so far: the key is unchanged.').waitFor()
+    expect([await value.innerText(), await stored(url)]).toEqual(['81', ['port=80@1']])
+    await button(page, 'Save').click()
+    await page.getByText('Saved.').waitFor()
+    expect(await stored(url)).toEqual(['port=81@2'])
+  })
+
+  test('applies the write once if it is forwarded to a leader that is gone', async () => {
+    await using cluster = await MetastoreCluster.create(3)
+    const { name } = await cluster.leader()
+    const { url } = await followerOf(cluster)
+    await using visitor = await editPort(url)
+    const { page } = visitor
+    await page.route('**/kv/txn', (route) => cluster.kill(name).then(() => route.continue()), {
+      times: 1,
+    })
+    await button(page, 'Save').click()
+    await page.getByText('Saved.').waitFor()
+    expect(await stored(url)).toEqual(['port=81@2'])
+  })
+
+  test('reports a write whose response is lost with the leader, and keeps later typing', async () => {
+    await using cluster = await MetastoreCluster.create(3)
+    const { url, changeLeader } = await followerOf(cluster)
+    await using visitor = await editPort(url)
+    const { page, value } = visitor
+    await page.route(
+      '**/kv/txn',
+      async (route) => {
+        await route.fetch()
+        await value.fill('82')
+        await changeLeader()
+        await route.abort()
+      },
+      { times: 1 },
+    )
+    await button(page, 'Save').click()
+    await page.getByText('Saved 1 key in revision 3.').waitFor()
+    expect([await value.innerText(), await stored(url)]).toEqual(['82', ['port=81@2']])
+    await button(page, 'Save').click()
+    await page.getByText('version 3').waitFor()
+    expect(await stored(url)).toEqual(['port=82@3'])
+  })
 })
 
 test('an import in parts writes each key once although the leader changes', async () => {
@@ -139,6 +211,7 @@ test('on a cut network, a save has an unknown outcome, and the draft survives', 
   await passTimeUntil(page.getByText(/Save failed: .*the outcome is unknown/))
   expect(await value.innerText()).toBe('82')
   link.isCut = false
+  await passTimeUntil(page.getByText('Saved 1 key in revision 4.'))
   await passTimeUntil(page.getByText('version 3'))
   await passTimeUntil(page.locator('body', { hasNotText: 'Connection problem' }))
   expect(await button(page, 'Save').count()).toBe(0)

@@ -113,7 +113,10 @@ describe('keys', () => {
     await valueBox(bob.page, 'shared').fill('of Bob')
     await ann.page.getByRole('button', { name: 'Save' }).click()
     await hear(ann.page, 'Saved.')
-    await bob.page.getByRole('alert').getByText('Another client modified this key.').waitFor()
+    await bob.page
+      .getByRole('alert')
+      .getByText('This key was modified while you were editing.')
+      .waitFor()
     const difference = bob.page.getByRole('textbox', { name: 'Diff between' })
     expect(await difference.innerText()).toMatch(/of Ann\s+of Bob/)
     expect(await stored('shared')).toBe('of Ann')

@@ -1,7 +1,8 @@
-import type { Browser } from 'playwright-core'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { bytes } from '../support/requests.js'
-import { launchBrowser, serveKeys, visit } from './browser.js'
+import { turnOnAuth } from '../support/users.js'
+import { answerDialog, launchBrowser, logIn, post, serveKeys, visit } from './browser.js'
 
 let browser: Browser
 
@@ -40,6 +41,123 @@ test('the editor shows a schema violation beside the value, and keeps the draft'
   await click('Save')
   await expect.poll(stored).toBe('50')
   expect(await alert.count()).toBe(0)
+})
+
+describe('keys that depend on each other', () => {
+  const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true })
+  const editor = (page: Page, name: string) => page.getByRole('textbox', { name: `of web/${name}` })
+
+  async function serveWeb() {
+    const served = await serveKeys({ 'web/tls': 'false', 'web/port': '80' }, '--bcrypt-cost=4')
+    const json = `{
+      "if": { "properties": { "tls": { "const": true } } },
+      "then": { "properties": { "port": { "const": 443 } } },
+      "dependentRequired": { "cert": ["chain"], "chain": ["cert"] }
+    }`
+    const setSchema = { files: [{ name: 'web.json', json }] }
+    await served.member.store.rules.change({ prefix: bytes('web/'), setSchema })
+    return served
+  }
+
+  /** Returns the keys of `web/` as `name=value@revision`. */
+  async function stored(url: string): Promise<string[]> {
+    const { kvs } = await post(url, 'kv/range', { key: btoa('web/'), range_end: btoa('web0') })
+    return kvs.map(
+      ({ key, value = '', mod_revision }: Record<string, string>) =>
+        `${atob(key ?? '').slice(4)}=${atob(value)}@${mod_revision}`,
+    )
+  }
+
+  async function edit(page: Page, name: string, value: string) {
+    await page.evaluate(`location.hash = '#/keys/web%2F${name}'`)
+    await editor(page, name).fill(value)
+  }
+
+  test('are saved in one revision with the reason, and undone as one', async () => {
+    await using served = await serveWeb()
+    await using visitor = await visit(browser, served.url)
+    const { page } = visitor
+    await edit(page, 'tls', 'true')
+    await page.getByLabel('Reason for').fill('go secure')
+    await button(page, 'Save').click()
+    await page.getByText(/"web\/port" must be 443 when "web\/tls" is true/).waitFor()
+    await page.getByText('Schema', { exact: true }).click()
+    await page.getByText('"const": 443').waitFor()
+    await page.getByRole('treeitem', { name: 'port' }).click()
+    await editor(page, 'port').fill('443')
+    await button(page, 'Save all 2…').click()
+    await page.getByRole('option', { name: 'false → true' }).waitFor()
+    await button(page, 'Save 2 keys').click()
+    await page.getByText('Saved 2 keys in revision 4.').waitFor()
+    await page.locator('.facts').getByText('go secure').waitFor()
+    expect(await stored(served.url)).toEqual(['port=443@4', 'tls=true@4'])
+    expect(await page.getByRole('button', { name: /draft|Save/ }).count()).toBe(0)
+    await button(page, 'Undo').click()
+    await page.getByText('Save undone.').waitFor()
+    expect(await stored(served.url)).toEqual(['port=80@5', 'tls=false@5'])
+  })
+
+  test('are created together, and a rejection keeps every draft', async () => {
+    await using served = await serveWeb()
+    await using visitor = await visit(browser, served.url)
+    const { page } = visitor
+    await edit(page, 'chain', '')
+    await button(page, 'Create').click()
+    await page.getByText('Not saved:').waitFor()
+    await edit(page, 'cert', 'a.pem')
+    await edit(page, 'tls', 'true')
+    await button(page, '3 drafts').click()
+    await button(page, 'Save 3 keys').click()
+    await page.getByText(/Save failed: .*must be 443/).waitFor()
+    await page.getByText('Schema', { exact: true }).click()
+    await page.getByText('"const": 443').waitFor()
+    await button(page, 'Discard the draft of web/tls').click()
+    await button(page, 'Save 2 keys').click()
+    await page.getByText('Saved 2 keys').waitFor()
+    expect(await stored(served.url)).toEqual([
+      'cert=a.pem@4',
+      'chain=@4',
+      'port=80@3',
+      'tls=false@2',
+    ])
+  })
+
+  test('are not saved over a concurrent change to either, unless the user confirms', async () => {
+    await using served = await serveWeb()
+    await using visitor = await visit(browser, served.url)
+    const { page } = visitor
+    await edit(page, 'tls', 'true')
+    await edit(page, 'port', '443')
+    await button(page, '2 drafts').click()
+    await page.getByRole('option', { name: 'false → true' }).waitFor()
+    await served.member.store.put({ key: bytes('web/tls'), value: bytes('0') })
+    await button(page, 'Save 2 keys').click()
+    await page.getByText('a key changed after the preview, so nothing was written').waitFor()
+    await page.getByText('Conflict: web/tls has changed').waitFor()
+    expect(await button(page, 'Save 2 keys').getAttribute('aria-disabled')).toBe('true')
+    expect(await stored(served.url)).toEqual(['port=80@3', 'tls=0@4'])
+    await page.getByLabel('Overwrite the later changes').check()
+    await button(page, 'Save 2 keys').click()
+    await page.getByText('Saved 2 keys').waitFor()
+    expect(await stored(served.url)).toEqual(['port=443@5', 'tls=true@5'])
+  })
+
+  test('leave no draft or search for the next user', async () => {
+    await using served = await serveWeb()
+    await turnOnAuth(served.member.store)
+    await using visitor = await visit(browser, `${served.url}/#/keys`)
+    const { page } = visitor
+    await logIn(page, 'root', 'secret')
+    await page.getByRole('searchbox').fill('web/')
+    await edit(page, 'tls', 'true')
+    await edit(page, 'port', '443')
+    await answerDialog(page, 'accept', () => button(page, 'Log out').click())
+    await logIn(page, 'root', 'secret')
+    await page.goBack()
+    await editor(page, 'tls').getByText('false').waitFor()
+    expect(await page.getByRole('searchbox').inputValue()).toBe('')
+    expect(await page.getByRole('button', { name: /draft/ }).count()).toBe(0)
+  })
 })
 
 test('the top page shows the quotas that overlap its prefix', async () => {

@@ -12,11 +12,13 @@ export interface Surroundings {
   /** Whether the member still responds, so that `status` is current. */
   readonly isConnected: boolean
   readonly revision: string
-  /** Whether editing controls are shown. */
+  /** Whether editing controls are shown, and `server` sends writes. */
   readonly mayEdit: boolean
   /** Shows a toast, optionally with an undo action. */
   readonly tell: (text: string, undo?: () => Promise<void>) => void
   readonly confirm: Confirm
+  /** The values of `useEntryState`. */
+  readonly entryStates: Map<string, unknown>
 }
 
 export const SurroundingsContext = createContext<Surroundings | undefined>(undefined)

@@ -19,9 +19,12 @@ export interface KeyNameProps {
   readonly term?: SearchTerm | undefined
 }
 
-/** A key's name on one line. If it does not fit, it keeps the part that differs from its neighbors. */
+/**
+ * A key's name on one line, quoted if it is only spaces. If it does not fit, it keeps the part that
+ * differs from its neighbors.
+ */
 export function KeyName({ name, neighbors = [], term }: KeyNameProps) {
-  const text = shown(name)
+  const text = shown(name).replace(/^\s+$/, '"$&"')
   const match = findMatch(text, term)
   const distinct = distinctStart(text, neighbors)
   const cuts = text.length > maxWholeCharacters ? [0, distinct, match?.start ?? 0] : [0]
@@ -49,6 +52,11 @@ export function KeyName({ name, neighbors = [], term }: KeyNameProps) {
       })}
     </span>
   )
+}
+
+/** The part of a key below `folder`. A key that is named like the folder keeps its whole name. */
+export function nameWithin(folder: Bytes, key: Bytes): Bytes {
+  return key.slice(folder.length) || key
 }
 
 /** Returns the start of the word in which `text` differs from its most similar neighbor. */

@@ -1,6 +1,5 @@
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { type Bytes, bytesOf } from './bytes.js'
-import { mayLeave } from './unsaved.js'
 
 /** The parsed URL fragment: `/keys/config%2Fport` is the `keys` view with a key. */
 export interface Route {
@@ -8,35 +7,11 @@ export interface Route {
   readonly key: Bytes | undefined
 }
 
-/** The state of history entries that were shown, which tells the back button from a link. */
-const visited = 'visited'
-
-/** The fragment of the current view. It differs from the URL's while a navigation is reverted. */
-let shown = ''
-
-/** Follows the URL fragment, unless the user chooses to stay with an unsaved draft. */
+/** Follows the URL fragment. */
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
   useLayoutEffect(() => {
-    shown = location.hash
-    let isReverting = false
-    history.replaceState(visited, '')
-    // A fragment change cannot be canceled, only reverted.
-    const follow = () => {
-      const wasReverting = isReverting
-      isReverting = false
-      if (location.hash === shown) return
-      const { page, key } = parseRoute(location.hash)
-      if (!wasReverting && mayLeave(page === 'keys' || page === 'history' ? key : undefined)) {
-        history.replaceState(visited, '')
-        shown = location.hash
-        setHash(shown)
-      } else if (wasReverting || history.state === visited) history.pushState(visited, '', shown)
-      else {
-        isReverting = true
-        history.back()
-      }
-    }
+    const follow = () => setHash(location.hash)
     addEventListener('hashchange', follow)
     return () => removeEventListener('hashchange', follow)
   }, [])
@@ -58,8 +33,7 @@ export function useQueryParameter(name: string): [value: string, set: (value: st
     const { path, query } = splitQuery(location.hash)
     if (next === '') query.delete(name)
     else query.set(name, next)
-    history.replaceState(visited, '', query.size === 0 ? path : `${path}?${query}`)
-    shown = location.hash
+    history.replaceState(history.state, '', query.size === 0 ? path : `${path}?${query}`)
   }
   return [value, set]
 }

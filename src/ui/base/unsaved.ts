@@ -1,27 +1,28 @@
 import { useLayoutEffect } from 'preact/hooks'
 import { type Bytes, excerpt } from './bytes.js'
-import { isLinkedAsFolder } from './folder-link.js'
+import { formatCounted } from './format.js'
 
-/** The key with an unsaved draft. Only one key is open at a time. */
-let unsavedKey: Bytes | undefined
+/** The keys with unsaved drafts. */
+let unsavedKeys: readonly Bytes[] = []
 
-/** Guards a draft of `key` against reloads, and registers it with {@link mayLeave}. */
-export function useLeaveGuard(key: Bytes, isUnsaved: boolean): void {
+/** Guards the drafts of `keys` against reloads, and registers them with {@link mayLeave}. */
+export function useLeaveGuard(keys: readonly Bytes[]): void {
   useLayoutEffect(() => {
-    if (!isUnsaved) return undefined
+    if (keys.length === 0) return undefined
     const ask = (event: Event) => event.preventDefault()
-    unsavedKey = key
+    unsavedKeys = keys
     addEventListener('beforeunload', ask)
     return () => {
-      unsavedKey = undefined
+      unsavedKeys = []
       removeEventListener('beforeunload', ask)
     }
-  }, [key, isUnsaved])
+  }, [keys])
 }
 
-/** Asks the user if a draft would be lost. `nextKey` is the key that is open afterwards. */
-export function mayLeave(nextKey?: Bytes): boolean {
-  if (unsavedKey === undefined) return true
-  if (unsavedKey === nextKey && !isLinkedAsFolder(nextKey)) return true
-  return confirm(`Discard your unsaved changes to ${excerpt(unsavedKey, 200)}?`)
+/** Asks the user before a change of user discards drafts. */
+export function mayLeave(): boolean {
+  const [first, ...others] = unsavedKeys
+  if (first === undefined) return true
+  const rest = others.length > 0 ? ` and ${formatCounted(others.length, 'other key')}` : ''
+  return confirm(`Discard your unsaved changes to ${excerpt(first, 200)}${rest}?`)
 }

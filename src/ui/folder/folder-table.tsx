@@ -4,7 +4,7 @@ import type { Instance } from '../../settings/fleet/index.js'
 import type { Bytes } from '../base/bytes.js'
 import { useMediaQuery } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
-import { KeyName } from '../base/key-name.js'
+import { KeyName, nameWithin } from '../base/key-name.js'
 import { linkToKey } from '../base/route.js'
 import { VirtualRows } from '../base/virtual-rows.js'
 import { RevealButton } from '../diff/secrets.js'
@@ -87,7 +87,7 @@ interface KeyCellProps {
 }
 
 function KeyCell({ name, neighbors, folder, isLeased }: KeyCellProps) {
-  const restOf = (key: Bytes) => key.slice(folder.lastIndexOf('/') + 1) || key
+  const restOf = (key: Bytes) => nameWithin(folder.slice(0, folder.lastIndexOf('/') + 1), key)
   return (
     <span role="cell">
       <a class="mono clipped" href={linkToKey(name)}>

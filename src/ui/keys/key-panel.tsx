@@ -8,9 +8,10 @@ import { linkToKey } from '../base/route.js'
 import { useFollowers } from '../folder/followers.js'
 import { InstanceSummary } from '../folder/instances.js'
 import { Authorship } from '../history/authorship.js'
-import { type Reason, useReason } from '../history/reason.js'
+import type { Reason } from '../history/reason.js'
 import { readKeyInfo } from '../history/revision-info.js'
 import { LeaseLink } from '../leases/lease-link.js'
+import { type Draft, useDrafts } from './drafts.js'
 import { KeyHistory } from './key-history.js'
 import { absent, deleteKey, readKey, type Version, writeKey } from './key-store.js'
 import { Value } from './key-value.js'
@@ -31,11 +32,19 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
     reload,
     replace,
   } = useLoaded(() => readKey(server, name), [server, name], revision)
-  // A draft outlives the loss of a permission, which may be granted again.
+  // The editor outlives the loss of a permission, which may be granted again.
   const lastRead = useRef(latest)
   lastRead.current = latest ?? lastRead.current
   const showsValue = latest !== undefined && !showsHistory
-  const reason = useReason()
+  const drafts = useDrafts((saved) => {
+    const version = saved.get(name)
+    if (version !== undefined) replace(version)
+  })
+  const reason: Reason = {
+    text: drafts.reasonOf(name),
+    set: (text) => drafts.setReason(name, text),
+    server: server.withReason(drafts.reasonOf(name).trim()),
+  }
   const followers = useFollowers({ name, isFolder: false })
   return (
     <section class="panel" aria-label={`Key ${shown(name)}`}>
@@ -50,7 +59,13 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
           </a>
         </nav>
         {latest !== undefined && (
-          <DeleteButton name={name} latest={latest} reason={reason} onDone={reload} />
+          <DeleteButton
+            name={name}
+            latest={latest}
+            reason={reason}
+            onDone={reload}
+            onRestored={replace}
+          />
         )}
       </header>
       {error !== undefined && <ReadFailure error={error} isStale={latest !== undefined} />}
@@ -61,7 +76,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
           {showsHistory && <KeyHistory name={name} latest={latest} onRolledBack={reload} />}
         </>
       )}
-      {/* Keep the draft while it is not shown. */}
+      {/* Keep the editor's cursor and undo history while it is not shown. */}
       {lastRead.current !== undefined && (
         <div hidden={!showsValue}>
           <Value
@@ -69,7 +84,7 @@ export function KeyPanel({ name, showsHistory }: KeyPanelProps) {
             latest={lastRead.current}
             reason={reason}
             isInView={showsValue}
-            onWritten={(saved) => (saved === undefined ? reload() : replace(saved))}
+            onOutdated={reload}
           />
         </div>
       )}
@@ -102,14 +117,26 @@ interface ChangeProps {
   readonly reason: Reason
 }
 
-function DeleteButton({ name, latest, reason, onDone }: ChangeProps & { onDone(): void }) {
+interface DeleteButtonProps extends ChangeProps {
+  onDone(): void
+  onRestored(version: Version): void
+}
+
+function DeleteButton({ name, latest, reason, onDone, onRestored }: DeleteButtonProps) {
   const { server, mayEdit, tell } = useSurroundings()
+  const drafts = useDrafts()
   const writeOnce = useOneWrite(latest.modRevision)
   if (!mayEdit || latest.modRevision === '0') return null
-  const undo = async () => {
+  const undo = async (draft: Draft | undefined) => {
     try {
-      const restored = await writeKey(server, name, latest.value, absent, latest.lease)
-      if (restored === undefined) tell('Undo failed: the key was re-created by another client.')
+      const seen = await writeKey(server, name, latest.value, absent, latest.lease)
+      if (seen === undefined) tell('Undo failed: the key has been re-created.')
+      else {
+        onRestored(seen)
+        // A draft that was in conflict stays so.
+        const isCurrent = draft?.seen.modRevision === latest.modRevision
+        if (!drafts.all.has(name)) drafts.set(name, draft && isCurrent ? { ...draft, seen } : draft)
+      }
     } catch (error) {
       tell(`Undo failed: ${(error as Error).message}`)
     }
@@ -119,8 +146,10 @@ function DeleteButton({ name, latest, reason, onDone }: ChangeProps & { onDone()
     try {
       if (await deleteKey(reason.server, name, latest)) {
         reason.set('')
-        tell(`Deleted ${shown(name)}.`, undo)
-      } else tell('Delete failed: the key was modified by another client.')
+        const draft = drafts.all.get(name)
+        drafts.discard(name)
+        tell(`Deleted ${shown(name)}${draft ? ' and your draft' : ''}.`, () => undo(draft))
+      } else tell('Delete failed: the key has just changed.')
     } catch (error) {
       tell(`Delete failed: ${(error as Error).message}`)
       return false

@@ -4,7 +4,7 @@ import type { Bytes } from '../base/bytes.js'
 import { asFolderLink } from '../base/folder-link.js'
 import { formatCount } from '../base/format.js'
 import { Icon } from '../base/icon.js'
-import { KeyName } from '../base/key-name.js'
+import { KeyName, nameWithin } from '../base/key-name.js'
 import type { SearchTerm } from '../base/match.js'
 import { linkToKey } from '../base/route.js'
 import { listMoves, type Moves, VirtualRows } from '../base/virtual-rows.js'
@@ -85,7 +85,7 @@ export function KeyRows(props: KeyRowsProps) {
 }
 
 function nameOf({ entry, parent, depth }: Row): Bytes {
-  return depth === 0 ? entry.name : entry.name.slice(parent.length)
+  return depth === 0 ? entry.name : nameWithin(parent, entry.name)
 }
 
 /** How far to search for the active row after rows shift. */

@@ -84,11 +84,40 @@ export async function readKey(server: Server, key: Bytes, revision = 0): Promise
   return versionOf(kvs?.[0])
 }
 
+export type Versions = ReadonlyMap<Bytes, Version>
+
+/** Reads the current versions at one revision. */
+export async function readKeys(server: Server, keys: readonly Bytes[]): Promise<Versions> {
+  if (keys.length === 0) return new Map()
+  return versionsOf(keys, await server.call('kv/txn', { success: keys.map(rangeOf) }))
+}
+
+export interface Write {
+  readonly key: Bytes
+  readonly value: Bytes
+  /** The version to replace. An existing key keeps its lease. */
+  readonly seen: Version
+  /** The lease with which a deleted key is re-created. */
+  readonly formerLease: string
+}
+
 /**
- * Compare-and-swap against `seen`. Returns the new version, or undefined on a conflict. An existing
- * key keeps its lease, and a deleted one is re-created with `formerLease`.
+ * Writes all keys in one revision and returns their new versions, or undefined if any has changed.
  * @throws CallError, see {@link isLeaseGone}
  */
+export async function writeKeys(
+  server: Server,
+  writes: readonly Write[],
+): Promise<Versions | undefined> {
+  const keys = writes.map(({ key }) => key)
+  const response = await server.call<TxnResponse>('kv/txn', {
+    compare: writes.map(({ key, seen }) => isUnchanged(key, seen)),
+    success: [...writes.map(putOf), ...keys.map(rangeOf)],
+  })
+  return response.succeeded ? versionsOf(keys, response) : undefined
+}
+
+/** {@link writeKeys} for one key. */
 export async function writeKey(
   server: Server,
   key: Bytes,
@@ -96,13 +125,7 @@ export async function writeKey(
   seen: Version,
   formerLease: string,
 ): Promise<Version | undefined> {
-  const lease =
-    seen.modRevision === '0' ? { lease: formerLease } : { ignore_lease: seen.lease !== '0' }
-  const { succeeded, responses } = await changeKey(server, key, seen, [
-    { request_put: { key: toBase64(key), value: toBase64(value), ...lease } },
-    { request_range: { key: toBase64(key) } },
-  ])
-  return succeeded ? versionOf(responses?.[1]?.response_range?.kvs?.[0]) : undefined
+  return (await writeKeys(server, [{ key, value, seen, formerLease }]))?.get(key)
 }
 
 export function isLeaseGone(error: unknown): boolean {
@@ -111,15 +134,31 @@ export function isLeaseGone(error: unknown): boolean {
 
 export async function deleteKey(server: Server, key: Bytes, seen: Version): Promise<boolean> {
   const deletion = { request_delete_range: { key: toBase64(key) } }
-  return (await changeKey(server, key, seen, [deletion])).succeeded ?? false
+  const request = { compare: [isUnchanged(key, seen)], success: [deletion] }
+  return (await server.call<TxnResponse>('kv/txn', request)).succeeded ?? false
 }
 
-function changeKey(
-  server: Server,
-  key: Bytes,
-  { modRevision }: Version,
-  success: readonly object[],
-): Promise<{ succeeded?: boolean; responses?: { response_range?: RangeResponse }[] }> {
-  const compare = { key: toBase64(key), target: 'MOD', result: 'EQUAL', mod_revision: modRevision }
-  return server.call('kv/txn', { compare: [compare], success })
+interface TxnResponse {
+  readonly succeeded?: boolean
+  readonly responses?: readonly { readonly response_range?: RangeResponse }[]
+}
+
+function isUnchanged(key: Bytes, { modRevision }: Version): object {
+  return { key: toBase64(key), target: 'MOD', result: 'EQUAL', mod_revision: modRevision }
+}
+
+function putOf({ key, value, seen, formerLease }: Write): object {
+  const lease =
+    seen.modRevision === '0' ? { lease: formerLease } : { ignore_lease: seen.lease !== '0' }
+  return { request_put: { key: toBase64(key), value: toBase64(value), ...lease } }
+}
+
+function rangeOf(key: Bytes): object {
+  return { request_range: { key: toBase64(key) } }
+}
+
+/** The transaction must end with a range for each key. */
+function versionsOf(keys: readonly Bytes[], { responses = [] }: TxnResponse): Versions {
+  const ranges = responses.slice(-keys.length)
+  return new Map(keys.map((key, at) => [key, versionOf(ranges[at]?.response_range?.kvs?.[0])]))
 }

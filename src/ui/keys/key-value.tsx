@@ -5,8 +5,11 @@ import { useSettled, useSurroundings } from '../base/hooks.js'
 import { SecretsBar, useSecrets } from '../diff/secrets.js'
 import { differOnlyInWhitespace } from '../diff/whitespace.js'
 import { type Reason, ReasonField } from '../history/reason.js'
+import { useDrafts } from './drafts.js'
+import { useDraftsDialog } from './drafts-button.js'
 import { languageOf, tidied } from './format.js'
 import { LazyEditor } from './lazy-editor.js'
+import { UnconfirmedSave, Violation } from './save-notice.js'
 import { type DraftOptions, useDraft } from './use-draft.js'
 
 /** The value editor. On a conflict it also shows a diff, and stays editable. */
@@ -56,10 +59,9 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
         language={language}
         onChange={mayEdit ? draft.change : undefined}
       />
-      {draft.violation !== undefined && (
-        <p class="violation" role="alert">
-          <strong>Not saved:</strong> {draft.violation}
-        </p>
+      {draft.violation !== undefined && <Violation name={name} message={draft.violation} />}
+      {draft.unconfirmed !== undefined && !isOvertaken && (
+        <UnconfirmedSave isChecked={draft.unconfirmed.isChecked} />
       )}
       {mayEdit && (
         <div class="actions">
@@ -70,6 +72,7 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
           {isEdited && !draft.isSaving && (
             <Action title={isOvertaken ? 'Discard my changes' : 'Discard'} run={draft.discard} />
           )}
+          <SaveAll isOffered={isEdited && !draft.isSaving} />
           {(isEdited || isNew) && (
             // A new button, so that a repeated Enter on Save cannot choose Overwrite.
             <Action
@@ -82,6 +85,17 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
         </div>
       )}
     </div>
+  )
+}
+
+function SaveAll({ isOffered }: { readonly isOffered: boolean }) {
+  const { size } = useDrafts().all
+  const { open, dialog } = useDraftsDialog()
+  return (
+    <>
+      {isOffered && size > 1 && <Action title={`Save all ${size}…`} run={open} />}
+      {dialog}
+    </>
   )
 }
 
@@ -100,9 +114,10 @@ function useSaveShortcut(save: (() => unknown) | undefined): void {
   }, [save])
 }
 
+/** Names nobody, because the change may be the user's own, such as a rollback. */
 function describeConflict({ isGone, wasLeased }: { isGone: boolean; wasLeased: boolean }): string {
-  if (!isGone) return 'Another client modified this key.'
-  return `Another client deleted this key${wasLeased ? ', or its lease expired' : ''}.`
+  if (!isGone) return 'This key was modified while you were editing.'
+  return `This key was deleted while you were editing${wasLeased ? ', or its lease expired' : ''}.`
 }
 
 interface ActionProps {

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { type Bytes, bytesOf, shown, textOf } from '../base/bytes.js'
+import { useEntryState } from '../base/entry-state.js'
 import { asFolderLink, isLinkedAsFolder } from '../base/folder-link.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
@@ -30,8 +31,8 @@ export interface KeysProps {
 /** The key browser and detail panel. Phones show one at a time. */
 export function Keys({ selected: name, showsHistory }: KeysProps) {
   const { mayEdit } = useSurroundings()
-  const [text, setText] = useState('')
-  const [view, setView] = useState<View>('tree')
+  const [text, setText] = useEntryState<string>('text', '')
+  const [view, setView] = useEntryState<View>('view', 'tree')
   const settled = useSettled(text)
   const selection = name === undefined ? undefined : { name, isFolder: isLinkedAsFolder(name) }
   const filter = view === 'search' ? '' : bytesOf(text)
@@ -40,9 +41,11 @@ export function Keys({ selected: name, showsHistory }: KeysProps) {
   const [isNaming, setIsNaming] = useState(false)
   const hint = views.find(([each]) => each === view)?.[2]
   const onChoose = (prefix: Bytes) => {
+    if (view !== 'search') {
+      location.hash = prefix.endsWith('/') ? asFolderLink(linkToKey(prefix)) : '#/keys'
+    }
+    // Afterwards, so that the previous history entry keeps its text.
     setText(textOf(prefix) ?? shown(prefix))
-    if (view === 'search') return
-    location.hash = prefix.endsWith('/') ? asFolderLink(linkToKey(prefix)) : '#/keys'
   }
   const shownKeys = { text: bytesOf(settled), selected: selection, onChoose }
   const layout = selection?.isFolder ? 'split with-folder' : 'split with-key'

@@ -3,16 +3,16 @@ import { type Bytes, bytesOf, textOf } from '../base/bytes.js'
 import type { Question } from '../base/confirmation.js'
 import { useSurroundings } from '../base/hooks.js'
 import { CallError } from '../base/server.js'
-import { useLeaveGuard } from '../base/unsaved.js'
 import type { Reason } from '../history/reason.js'
-import { isLeaseGone, type Version, writeKey } from './key-store.js'
+import { useDrafts } from './drafts.js'
+import { isLeaseGone, type Version } from './key-store.js'
 
 export interface DraftOptions {
   readonly name: Bytes
   readonly latest: Version
   readonly reason: Reason
-  /** Reports the saved version, or undefined if the key must be read again. */
-  readonly onWritten: (saved: Version | undefined) => void
+  /** Called after a save that did not succeed, because the key may have changed. */
+  readonly onOutdated: () => void
 }
 
 const saveWithoutLease: Question = {
@@ -23,42 +23,42 @@ const saveWithoutLease: Question = {
 }
 
 /** The edited text of a key. It survives concurrent changes, and can change while it is saved. */
-export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
+export function useDraft({ name, latest, reason, onOutdated }: DraftOptions) {
   const { tell, confirm } = useSurroundings()
+  const drafts = useDrafts()
   const current = useMemo(() => textOf(latest.value), [latest.value])
-  const [draft, setDraft] = useState<{ readonly text: string; readonly seen: Version }>()
-  const [isSaving, setIsSaving] = useState(false)
+  const draft = drafts.all.get(name)
+  const isSaving = drafts.isSaving(name)
   const [violation, setViolation] = useState<string>()
   const seen = draft?.seen ?? latest
-  const isGone = latest.modRevision === '0' && seen.modRevision !== '0'
-  const isEdited = draft !== undefined && (isSaving || isGone || draft.text !== current)
+  const isAbsent = latest.modRevision === '0'
+  const isGone = isAbsent && seen.modRevision !== '0'
+  const isEdited = draft !== undefined && (isSaving || isAbsent || draft.text !== current)
   const text = draft?.text ?? current
-  const discard = () => {
-    setDraft(undefined)
-    setViolation(undefined)
-  }
+  const unconfirmed = isEdited && !isSaving ? drafts.unconfirmed.get(name) : undefined
+  const change = (typed: string) =>
+    drafts.set(name, { text: typed, seen: drafts.all.get(name)?.seen ?? latest })
   useLayoutEffect(() => {
-    if (draft !== undefined && !isEdited) discard()
+    if (isEdited) return
+    setViolation(undefined)
+    if (draft !== undefined) drafts.set(name, undefined)
   }, [draft, isEdited])
-  useLeaveGuard(name, isEdited)
 
-  const write = async (lease: string): Promise<void> => {
+  const write = async (formerLease: string): Promise<void> => {
     try {
-      const saved = await writeKey(reason.server, name, bytesOf(text ?? ''), latest, lease)
-      if (saved !== undefined) {
-        reason.set('')
-        setDraft((typed) => typed && { text: typed.text, seen: saved })
+      const value = bytesOf(text ?? '')
+      if (await drafts.save(reason.server, [{ key: name, value, seen: latest, formerLease }])) {
         tell('Saved.')
-      }
-      onWritten(saved)
+      } else onOutdated()
     } catch (error) {
       if (!isLeaseGone(error)) throw error
       if (await confirm(saveWithoutLease)) await write('0')
     }
   }
   const save = async () => {
-    setIsSaving(true)
     setViolation(undefined)
+    // A new key can be saved empty, without any typing.
+    if (draft === undefined) change('')
     try {
       const { questionAbout } = await import('./syntax.js')
       const question = questionAbout(textOf((isGone ? seen : latest).value) ?? '', text ?? '')
@@ -66,9 +66,8 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
     } catch (error) {
       if (error instanceof CallError && error.violatesSchema) setViolation(error.message)
       else tell(`Save failed: ${(error as Error).message}`)
-      onWritten(undefined)
+      onOutdated()
     }
-    setIsSaving(false)
   }
   return {
     /** The stored value, or undefined if it is binary. */
@@ -80,12 +79,14 @@ export function useDraft({ name, latest, reason, onWritten }: DraftOptions) {
     isGone,
     /** Why the schema rejected the last save. It stays while the user corrects the value. */
     violation,
+    /** The last save, if its outcome is unknown. */
+    unconfirmed: unconfirmed && { isChecked: unconfirmed.isChecked },
     wasLeased: seen.lease !== '0',
     /** While saving, a newer version may be this draft's own. */
     isOvertaken: isEdited && !isSaving && seen.modRevision !== latest.modRevision,
-    change: (typed: string) => setDraft((last) => ({ text: typed, seen: last?.seen ?? latest })),
-    discard,
+    change,
+    discard: () => drafts.discard(name),
     /** Replaces the latest version that the user was shown. */
-    save: () => isSaving || save(),
+    save: () => drafts.isSaving(name) || drafts.whileSaving([name], save),
   }
 }
