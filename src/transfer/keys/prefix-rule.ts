@@ -46,7 +46,8 @@ interface Probe {
 
 /**
  * Whether a name such as `app/port` selects one key, because that key exists and the folder does
- * not. The first of the revisions that has either decides.
+ * not. The first of the revisions that has either decides. What the user may not read counts as
+ * absent: access to `shop/` does not include the key `shop`, nor the other way round.
  */
 export async function namesOneKey<Revision>(
   name: ByteString,
@@ -56,9 +57,16 @@ export async function namesOneKey<Revision>(
   const folder = folderOfBytes(name)
   if (folder === name) return false
   for (const revision of revisions) {
-    // The folder comes first, because its user may have no permission for the key.
-    if (await hasKeys({ name: folder, isKey: false }, revision)) return false
-    if (await hasKeys({ name, isKey: true }, revision)) return true
+    if (await hasKeys({ name: folder, isKey: false }, revision).catch(absentIfDenied)) return false
+    if (await hasKeys({ name, isKey: true }, revision).catch(absentIfDenied)) return true
   }
   return false
+}
+
+/** The client's error code, and the gRPC status that the web UI's errors have as theirs. */
+const deniedCodes: readonly unknown[] = ['permission-denied', 7]
+
+function absentIfDenied(error: { readonly code?: unknown }): false {
+  if (deniedCodes.includes(error.code)) return false
+  throw error
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { MetastoreError } from '../../../src/base/errors/errors.js'
 import { fromText } from '../../../src/transfer/index.js'
 import {
   folderOf,
@@ -6,6 +7,7 @@ import {
   namesOneKey,
   widePrefixProblem,
 } from '../../../src/transfer/keys/prefix-rule.js'
+import { CallError } from '../../../src/ui/base/server.js'
 
 test.each([
   ['shop', 'shop/'],
@@ -34,4 +36,22 @@ test.each([
   const hasKeys = async ({ name, isKey }, keys) =>
     keys.some((key) => (isKey ? key === name : key.startsWith(name)))
   expect(await namesOneKey(text, revisions, hasKeys)).toBe(isKey)
+})
+
+test.each([
+  ['the client', new MetastoreError('permission-denied')],
+  ['the web UI', new CallError(7, 'permission denied')],
+])('what %s may not read counts as absent', async (_, denied) => {
+  const revisions = ['now', 'before']
+  const deletedFolder = ({ isKey }, revision) =>
+    isKey ? Promise.reject(denied) : Promise.resolve(revision === 'before')
+  const onlyKey = ({ isKey }) => (isKey ? Promise.resolve(true) : Promise.reject(denied))
+  expect(await namesOneKey('shop', revisions, deletedFolder)).toBe(false)
+  expect(await namesOneKey('shop', revisions, onlyKey)).toBe(true)
+})
+
+test('no other failure turns a folder into a key', async () => {
+  const failure = new MetastoreError('compacted')
+  const hasKeys = ({ isKey }) => (isKey ? Promise.resolve(true) : Promise.reject(failure))
+  await expect(namesOneKey('shop', [1], hasKeys)).rejects.toBe(failure)
 })
