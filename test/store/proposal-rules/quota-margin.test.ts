@@ -75,7 +75,10 @@ test('rollouts leave half of the margin to an undo, and no claim gets beyond it'
   expect(await fullPrefixes()).toEqual(['shop/'])
   await wait(writes.undo())
   const claim = importing(true, { key: bytes('shop/data'), value: Buffer.alloc(128 * 1024) })
-  expect(await rejection(wait(claim))).toBe('prefix-quota-exceeded')
+  await expect(wait(claim)).rejects.toMatchObject({
+    code: 'prefix-quota-exceeded',
+    message: expect.stringMatching(/--bytes SIZE\); do not compact first/),
+  })
 })
 
 test('beside a member of 0.11.0, there is no margin', async () => {

@@ -1,7 +1,7 @@
 import { hasCode } from '../../../base/errors/errors.js'
 import { isOlder } from '../../../base/version.js'
 import { quotePrefix } from '../../../domain/rules/quote-prefix.js'
-import type { Command, CommandHeader } from '../../../wire/index.js'
+import { type Command, type CommandHeader, QuotaMargin } from '../../../wire/index.js'
 import type { CommandContext, CommandResult } from '../commands/command-spec.js'
 import { Rejection } from '../rejection.js'
 import { leasedSettingsVersion } from '../release.js'
@@ -79,10 +79,15 @@ function* requireRoom(
   table.counted(prefix, used)
   if (used + added <= limit) return
   const excess = margin ? 'exceeded, even with its margin for undo and rollouts' : 'exceeded'
+  // A compaction would remove the versions that an undo restores.
+  const alternative =
+    margin === QuotaMargin.UNDO
+      ? '; do not compact first, because that removes the history to restore'
+      : ', or root can delete keys and compact (metastore compact now), which removes the history of every prefix, so undo or roll back first'
   // The writer may lack read access, so the message has no sizes.
   throw new Rejection(
     'prefix-quota-exceeded',
-    `the quota of ${quotePrefix(prefix)} is ${excess}: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix, so undo or roll back first`,
+    `the quota of ${quotePrefix(prefix)} is ${excess}: the write does not fit beside its values and history (metastore quota list); root or the owner of a wider prefix can raise the quota (metastore quota set PREFIX --bytes SIZE)${alternative}`,
   )
 }
 

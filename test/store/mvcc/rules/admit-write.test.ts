@@ -143,7 +143,7 @@ describe('a byte quota', () => {
     expect((await applyAll(state, write))?.response).toMatchObject({
       code: 'prefix-quota-exceeded',
       message:
-        'the quota of "data/" is exceeded: the write does not fit beside its values and history (metastore quota list); root can raise the quota (metastore quota set PREFIX --bytes SIZE), or delete keys and compact (metastore compact now), which removes the history of every prefix, so undo or roll back first',
+        'the quota of "data/" is exceeded: the write does not fit beside its values and history (metastore quota list); root or the owner of a wider prefix can raise the quota (metastore quota set PREFIX --bytes SIZE), or root can delete keys and compact (metastore compact now), which removes the history of every prefix, so undo or roll back first',
     })
     expect(await resultOf(state, put('data0'))).toBe('ok')
     await applyAll(state, setQuota('data/', 1024))
