@@ -46,9 +46,11 @@ export async function checkPrefixes(
         settings,
         written,
       })
-      // Only a write needs to tell its own keys from stored ones.
-      if (verdict.count > 0)
-        return { prefix, problems: problemLines(verdict, write ? settings : []) }
+      if (verdict.count === 0) continue
+      // Only a write needs to tell its own keys from stored ones. Without a line, they get no label.
+      const own = new Set(written)
+      const labeled = settings.filter(({ key, line }) => line !== undefined || !own.has(key))
+      return { prefix, problems: problemLines(verdict, write ? labeled : []) }
     }
     return undefined
   } finally {

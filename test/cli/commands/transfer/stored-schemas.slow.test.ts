@@ -28,7 +28,7 @@ async function start(options = {}) {
 }
 
 test('an import and its dry run check the stored schema, and name the lines', async () => {
-  const { client, run } = await start()
+  const { client, run, cli } = await start()
   await client.put(`app/shop/lock/${crypto.randomUUID()}`, 'held', { ttlSeconds: 600 })
   const file = 'other: 1\nshop:\n  discount: 500\n  typo:\n    a: 1\n'
   for (const flags of ['--prefix app/', '--prefix app/ --dry-run']) {
@@ -42,6 +42,9 @@ test('an import and its dry run check the stored schema, and name the lines', as
   expect(await client.get('app/other')).toBeUndefined()
   const pruned = await run('--prefix app/shop/ --prune --force --dry-run', 'discount: 5')
   expect(pruned.err).toContain('"app/shop/name" is required')
+  // The value at fault is not the stored one.
+  const put = await cli('put app/shop/discount 500 --dry-run')
+  expect(put.err).toMatch(/ {2}"app\/shop\/discount" must be <= 50/)
   expect(await run('--prefix app/shop/', 'discount: 5')).toMatchObject({ code: 0 })
 })
 
