@@ -98,7 +98,7 @@ const user = {
         ),
         flag(
           '--force',
-          'Allow a prefix that does not end with "/", and treat a topic\'s key as one',
+          'Allow outer whitespace and a prefix that does not end with "/", and treat a topic\'s key as one',
         ),
         flag('--all', 'Allow the prefixes "" and "/", which can cover every key'),
         flag('--reuse-name', "Allow a removed user's name, so that its certificates log in again"),

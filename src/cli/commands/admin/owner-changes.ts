@@ -13,9 +13,9 @@ import type { CommandProcess } from '../../serve/serve.js'
 import { describeAccess, hasSameKeys, permissionJson, permissionsOf } from './access.js'
 import { warnIfOpen } from './auth-command.js'
 import { keptGrants } from './kept-grants.js'
+import { checkNewName } from './new-name.js'
 import { readNewPassword } from './new-password.js'
 import { checkScope, denial, firstOutside, sendChange, type UserChange } from './owner-scope.js'
-import { rejectRemovedName } from './removed-names.js'
 import { bindingJson, bindingOf, describeBinding, issuerWarnings } from './token-binding.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
 import { isInside, readDirectory, type UserDirectory } from './user-directory.js'
@@ -45,7 +45,7 @@ export async function addAtomically(
     ...(binding && { binding }),
   }
   checkScope(directory, change)
-  if (created && !flags['reuse-name']) await rejectRemovedName(store, name)
+  if (created) await checkNewName(store, name, flags)
   const notes = topicNotes(name, grant, before?.permissions ?? [], flags.endpoints[0])
   if (created && binding === undefined) {
     // A dry run asks for no password.

@@ -26,6 +26,7 @@ import { withAuditedStore } from './audited-store.js'
 import { grantRootRole, isAuthEnabled, root, warnIfOpen } from './auth-command.js'
 import { ignoring } from './ignoring.js'
 import { describeGrants, keptGrants, type RolePermissions, removalAdvice } from './kept-grants.js'
+import { checkNewName } from './new-name.js'
 import { readNewPassword } from './new-password.js'
 import {
   addAtomically,
@@ -34,7 +35,6 @@ import {
   setPasswordAtomically,
 } from './owner-changes.js'
 import { checkScope, sendChange } from './owner-scope.js'
-import { rejectRemovedName } from './removed-names.js'
 import { bindingJson, bindingOf, describeBinding } from './token-binding.js'
 import { narrowToTopic, topicNotes } from './topic-access.js'
 import { readDirectory, teamOf, type UserDirectory } from './user-directory.js'
@@ -120,7 +120,7 @@ export function addUser(command: Subcommand<'user add'>, process: CommandProcess
     }
     if (flags.admin) checkPromotion(directory, name, flags['trust-team'])
     const created = (await readRoles(store, name)) === undefined
-    if (created && !flags['reuse-name']) await rejectRemovedName(store, name)
+    if (created) await checkNewName(store, name, flags)
     const held = await readRole(store, role)
     const [sharer] = held === undefined ? [] : await sharersOf(store, name)
     if (sharer !== undefined && wanted.length > 0) throw sharedRoleError(name, sharer)

@@ -1,10 +1,23 @@
 import { quote } from '../../../base/encoding/quoting.js'
+import { configurationError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
+import { spacedNameProblem } from '../../../domain/rules/spaced-name.js'
 import { AdminService } from '../../../wire/generated/services.js'
 import { ignoring } from './ignoring.js'
 
+/** Rejects a name that a new user probably should not get, unless a flag allows it. */
+export async function checkNewName(
+  store: RemoteStore,
+  name: string,
+  flags: { readonly force: boolean; readonly 'reuse-name': boolean },
+): Promise<void> {
+  const space = flags.force ? undefined : spacedNameProblem(name)
+  if (space) throw configurationError(`user add: ${space}; remove it, or add --force to keep it`)
+  if (!flags['reuse-name']) await rejectRemovedName(store, name)
+}
+
 /** A certificate outlives its user. etcd does not remember removed names. */
-export async function rejectRemovedName(store: RemoteStore, name: string): Promise<void> {
+async function rejectRemovedName(store: RemoteStore, name: string): Promise<void> {
   const request = store.call(AdminService.checkUserName, { name }, { repeatable: true })
   const check = await request.catch(ignoring('unimplemented'))
   if (!check?.certificatesLogIn || !check.wasRemoved) return
