@@ -64,6 +64,7 @@ import type {
   ListRulesRequest,
   ListRulesResponse,
   ListUsersResponse,
+  LogOutResponse,
   MemberAddRequest,
   MemberAddResponse,
   MemberPromoteRequest,
@@ -163,6 +164,11 @@ export interface Auth {
     request: Partial<AuthenticateRequest>,
     options: CallerOptions,
   ): Promise<AuthenticateResponse>
+  /**
+   * Revokes a simple token on every member, and ignores any other token. After an error, such as
+   * `not-capable`, it may be revoked only on this member.
+   */
+  logOut(token: string | undefined, options: CallerOptions): Promise<LogOutResponse>
   /** Requires no login, but rejects an invalid token. */
   status(options: CallerOptions): AuthStatusResponse
   /** Like {@link status}, with the caller's identity. */

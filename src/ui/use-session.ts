@@ -1,5 +1,6 @@
-import { useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { probe } from './base/connection.js'
+import { onLoginEnded } from './base/ended-logins.js'
 import { useRepeated } from './base/hooks.js'
 import { hasLeader, type Status } from './base/messages.js'
 import { CallError, type Identity, noResponse, Server } from './base/server.js'
@@ -40,6 +41,7 @@ export function useSession(): Session {
   )
   const polls = useRef(0)
   const poll = async () => {
+    if (server.isLoggedOutElsewhere) endLogin()
     // An earlier poll may have used other credentials.
     const own = ++polls.current
     const update = (change: Polled) => {
@@ -47,7 +49,7 @@ export function useSession(): Session {
     }
     try {
       const [identity, status] = await probe(readSession, () => update({ error: noResponse() }))
-      if (own === polls.current && !identity.auth_enabled) server.logOut()
+      if (own === polls.current && !identity.auth_enabled) server.forgetLogin()
       const current = hasLeader(status) && { currentAt: new Date() }
       update({ status, identity, error: undefined, needsLogIn: false, ...current })
     } catch (error) {
@@ -56,6 +58,8 @@ export function useSession(): Session {
     }
   }
   useRepeated(poll, pollIntervalMs)
+  // A hidden tab does not poll, but may hold the password and a renewed token.
+  useEffect(() => onLoginEnded(poll))
 
   const changeUser = () => {
     tenure.end.abort()
@@ -76,10 +80,13 @@ export function useSession(): Session {
     poll()
     return true
   }
-  const logOut = () => {
-    if (!mayLeave()) return
+  const endLogin = () => {
     server.logOut()
     changeUser()
+  }
+  const logOut = () => {
+    if (!mayLeave()) return
+    endLogin()
     poll()
   }
   return { ...polled, server, userChanges: tenure.userChanges, logIn, logOut }

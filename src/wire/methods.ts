@@ -195,6 +195,7 @@ const table: MethodTable = {
     GetRaftStatus: read('users', ['metastore/raft/status'], { withoutData: true }),
     GetClusterStatus: read('users', ['metastore/cluster/status'], { withoutData: true }),
     WhoAmI: read('everyone', ['metastore/whoami'], { cost: 'uncounted' }),
+    LogOut: write('users', ['metastore/logout']),
     CheckUserName: read('owners', ['metastore/users/check-name']),
     RevokeUserLeases: write('owners', ['metastore/users/revoke-leases']),
     GetLeaseUsage: read('users', ['metastore/top/leases'], { cost: 'uncounted' }),

@@ -17,7 +17,7 @@ const storeMethods: Methods = {
   ...optionsAt(1, 'leased leaseGrant leaseRevoke leaseKeepAlive leaseTimeToLive'),
   leaseLeases: 0,
   auth: {
-    ...optionsAt(1, 'change changeUser authenticate user role'),
+    ...optionsAt(1, 'change changeUser authenticate logOut user role'),
     ...optionsAt(0, 'status whoAmI users roles'),
   },
   cluster: optionsAt(1, 'addMember removeMember updateMember promoteMember'),

@@ -26,6 +26,7 @@ const leastUsedPart = 0.01
 
 interface Granted extends Linked {
   readonly token: string
+  readonly index: number
   readonly caller: Caller
   expiresAtMs: number
 }
@@ -41,6 +42,8 @@ export class SimpleTokens {
   readonly #tokens = new Map<string, Granted>()
   /** Each user's tokens, in the same order. */
   readonly #byUser = new Map<Caller['user'], LinkedSet<Granted>>()
+  /** By the log index that granted them. */
+  readonly #byIndex = new Map<number, Granted>()
 
   constructor(clock: Clock, ttlMs: number) {
     this.#clock = clock
@@ -55,7 +58,15 @@ export class SimpleTokens {
     }
     if (this.#tokens.size >= maxTokens) this.#evict()
     const expiresAtMs = nowMs + this.#ttlMs
-    this.#insert({ token, caller, expiresAtMs, linkedBefore: undefined, linkedAfter: undefined })
+    const index = logIndexOf(token)
+    this.#insert({
+      token,
+      index,
+      caller,
+      expiresAtMs,
+      linkedBefore: undefined,
+      linkedAfter: undefined,
+    })
   }
 
   /**
@@ -75,26 +86,38 @@ export class SimpleTokens {
     return granted.caller
   }
 
+  /** Deletes the token that the log entry at `index` granted, if it still exists. */
+  deleteAt(index: number): void {
+    const granted = this.#byIndex.get(index)
+    if (granted !== undefined) this.#delete(granted)
+  }
+
   deleteOf(user: string): void {
-    for (const { token } of this.#byUser.get(user) ?? []) this.#tokens.delete(token)
+    for (const { token, index } of this.#byUser.get(user) ?? []) {
+      this.#tokens.delete(token)
+      this.#byIndex.delete(index)
+    }
     this.#byUser.delete(user)
   }
 
   clear(): void {
     this.#tokens.clear()
     this.#byUser.clear()
+    this.#byIndex.clear()
   }
 
   #insert(granted: Granted): void {
     this.#tokens.set(granted.token, granted)
+    this.#byIndex.set(granted.index, granted)
     const own = this.#byUser.getOrInsertComputed(granted.caller.user, () => new LinkedSet())
     own.add(granted)
   }
 
   #delete(granted: Granted): void {
-    const { token, caller } = granted
+    const { token, index, caller } = granted
     const own = this.#byUser.get(caller.user)
     this.#tokens.delete(token)
+    this.#byIndex.delete(index)
     own?.delete(granted)
     if (own?.size === 0) this.#byUser.delete(caller.user)
   }

@@ -58,6 +58,9 @@ export const exactFormatsVersion = '0.12.0'
 /** The first version that has prefix owners and token logins. */
 export const ownersVersion = '0.12.0'
 
+/** The first version that can revoke a single token. */
+export const logOutVersion = '0.12.0'
+
 /** The first version that records which revisions are imports. */
 export const importKindVersion = '0.12.0'
 

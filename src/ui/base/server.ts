@@ -3,6 +3,7 @@ import { fieldsInOldText } from '../../base/errors/old-texts.js'
 import { importMark } from '../../base/import-mark.js'
 import { bytesOf, textOf } from './bytes.js'
 import { type Reply, send } from './connection.js'
+import { hasEnded, markEnded, newLoginId } from './ended-logins.js'
 import { inPlainWords } from './plain-words.js'
 import { isWrite } from './writes.js'
 
@@ -68,11 +69,13 @@ export interface Identity {
 
 const tokenName = 'metastore.token'
 const userName = 'metastore.user'
+const loginIdName = 'metastore.login'
 const maxReasonBytes = 1024
 
 /** Kept in memory only, to replace a token that expired, or a JWT from before a role edit. */
 let login: { readonly name: string; readonly password: string } | undefined
 let renewal: Promise<void> | undefined
+let revocation = Promise.resolve(true)
 
 /** A JSON client for the server that hosts the web UI. */
 export class Server {
@@ -174,13 +177,34 @@ export class Server {
     const { token } = await this.#post<{ token: string }>('auth/authenticate', { name, password })
     sessionStorage.setItem(tokenName, token)
     sessionStorage.setItem(userName, name)
+    sessionStorage.setItem(loginIdName, newLoginId())
     login = { name, password }
+    revocation = Promise.resolve(true)
   }
 
+  /** Whether another tab that shares this login has logged out. */
+  get isLoggedOutElsewhere(): boolean {
+    const id = sessionStorage.getItem(loginIdName)
+    return id !== null && hasEnded(id)
+  }
+
+  /** Ends the login in this browser at once, whether or not the server can revoke its token. */
   logOut(): void {
+    const id = sessionStorage.getItem(loginIdName)
+    const token = sessionStorage.getItem(tokenName)
+    this.forgetLogin()
+    if (token !== null) revocation = revoke(token)
+    if (id !== null) markEnded(id)
+  }
+
+  /** Resolves with false if the server did not confirm this tab's logout. */
+  isLogOutConfirmed(): Promise<boolean> {
+    return revocation
+  }
+
+  forgetLogin(): void {
     login = undefined
-    sessionStorage.removeItem(tokenName)
-    sessionStorage.removeItem(userName)
+    for (const name of [tokenName, userName, loginIdName]) sessionStorage.removeItem(name)
   }
 
   #send(path: string, options: RequestInit, signal?: AbortSignal): Promise<Reply | undefined> {
@@ -190,6 +214,19 @@ export class Server {
     if (this.#reason !== '') headers['grpc-metadata-metastore-reason'] = encodeReason(this.#reason)
     if (this.#isImport) headers[`grpc-metadata-${importMark.header}`] = importMark.value
     return send(path, { ...options, headers }, [this.#end, signal])
+  }
+}
+
+/** Outlives the tab and the change of user. Also succeeds if the token is already invalid. */
+async function revoke(token: string): Promise<boolean> {
+  const options = { method: 'POST', body: '{}', headers: { authorization: token }, keepalive: true }
+  const reply = await send('v3/metastore/logout', options, [])
+  if (reply === undefined) return false
+  try {
+    const { code = 2, message = '' }: ErrorBody = JSON.parse(reply.body)
+    return reply.status === 200 || new CallError(code, message).needsLogIn
+  } catch {
+    return false
   }
 }
 

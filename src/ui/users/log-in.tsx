@@ -1,4 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
+import { spacedNameProblem } from '../../domain/rules/spaced-name.js'
+import { useLoaded, useSurroundings } from '../base/hooks.js'
 import type { Session } from '../use-session.js'
 
 export interface LogInProps {
@@ -15,6 +17,8 @@ export function LogIn({ expiredUser, logIn, onDone, onCancel }: LogInProps) {
     // A modal dialog of the hidden view would make this form inert.
     for (const dialog of document.querySelectorAll('dialog')) dialog.close()
   }, [])
+  const { server } = useSurroundings()
+  const { value: isConfirmed } = useLoaded(() => server.isLogOutConfirmed(), [])
   const [name, setName] = useState(expiredUser ?? '')
   const [password, setPassword] = useState('')
   const [problem, setProblem] = useState<string>()
@@ -23,7 +27,7 @@ export function LogIn({ expiredUser, logIn, onDone, onCancel }: LogInProps) {
     try {
       if (await logIn(name, password)) onDone()
     } catch (error) {
-      setProblem((error as Error).message)
+      setProblem([(error as Error).message, spacedNameProblem(name)].filter(Boolean).join('; '))
     }
   }
   return (
@@ -36,6 +40,12 @@ export function LogIn({ expiredUser, logIn, onDone, onCancel }: LogInProps) {
     >
       <h1>Log in</h1>
       {expiredUser !== undefined && <p class="quiet">Your session has expired.</p>}
+      {isConfirmed === false && (
+        <p class="quiet">
+          You are logged out in this browser. The server did not confirm it, so a copy of your token
+          may work until it expires.
+        </p>
+      )}
       <label>
         User
         <input

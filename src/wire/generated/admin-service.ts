@@ -12,6 +12,8 @@ import {
   GetPrefixSizesResponse,
   GetRaftStatusRequest,
   GetRaftStatusResponse,
+  LogOutRequest,
+  LogOutResponse,
   RevokeUserLeasesRequest,
   RevokeUserLeasesResponse,
   WhoAmIRequest,
@@ -53,6 +55,13 @@ export const whoAmIMethod = {
   response: WhoAmIResponse,
 } as const
 
+export const logOutMethod = {
+  path: '/metastore.v1.Admin/LogOut',
+  kind: 'unary',
+  request: LogOutRequest,
+  response: LogOutResponse,
+} as const
+
 export const checkUserNameMethod = {
   path: '/metastore.v1.Admin/CheckUserName',
   kind: 'unary',
@@ -80,6 +89,7 @@ export const AdminService = {
   getPrefixSizes: getPrefixSizesMethod,
   getClientActivity: getClientActivityMethod,
   whoAmI: whoAmIMethod,
+  logOut: logOutMethod,
   checkUserName: checkUserNameMethod,
   getLeaseUsage: getLeaseUsageMethod,
   revokeUserLeases: revokeUserLeasesMethod,

@@ -30,6 +30,7 @@ import {
   LeaseRevokeResponse,
   LeaseTimeToLiveResponse,
   ListHistoryResponse,
+  LogOutResponse,
   MemberAddResponse,
   MemberPromoteResponse,
   MemberRemoveResponse,
@@ -107,6 +108,8 @@ export class FakeStore implements Store {
           RevokeUserLeasesResponse.create({ header }),
         ),
     },
+    logOut: (token, options) =>
+      this.#answer('auth.logOut', { token }, options, LogOutResponse.create()),
     whoAmI: () => WhoAmIResponse.create({}),
     user: (name, options) =>
       this.#answer('auth.user', { name }, options, AuthUserGetResponse.create({ header })),

@@ -92,6 +92,7 @@ const table: Record<string, Record<string, Sample>> = {
     GetRaftStatus: ['removed', {}],
     GetClusterStatus: ['removed', {}],
     WhoAmI: ['anonymous', {}],
+    LogOut: ['removed', {}],
     CheckUserName: ['root', {}],
     RevokeUserLeases: ['root', { user: 'nobody' }],
     GetLeaseUsage: ['removed', {}],

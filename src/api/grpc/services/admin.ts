@@ -14,7 +14,8 @@ import {
   MemberStatus,
   type Problems,
 } from '../../../wire/index.js'
-import { storeRoute } from '../call-options.js'
+import { callOptions, storeRoute } from '../call-options.js'
+import { credentialsOf } from '../permissions.js'
 
 /** Provides member statuses. Each member reports its own. */
 export interface MemberStatuses {
@@ -66,6 +67,9 @@ export function adminRoutes(options: AdminOptions): Route[] {
       options.store.auth.leases.revoke(request, call),
     ),
     storeRoute(AdminService.whoAmI, (_request, call) => options.store.auth.whoAmI(call)),
+    unary(AdminService.logOut, (_request, context) =>
+      options.store.auth.logOut(credentialsOf(context).token, callOptions(context)),
+    ),
     storeRoute(AdminService.checkUserName, ({ name }, call) => {
       options.store.auth.require({ ownerOf: toByteString(Buffer.from(name)), strictly: true }, call)
       return options.store.auth.checkUserName(name)

@@ -70,6 +70,8 @@ export interface AuthListener {
   /** Authentication was disabled, or all users and roles were replaced. */
   allChanged(): void
   tokenGranted(token: string, user: string, notAfterMs?: number): void
+  /** `grantIndex` is the log index that granted the token. */
+  tokenRevoked(grantIndex: number): void
   /** Any user may have lost permissions. */
   permissionsChanged(): void
 }
@@ -373,6 +375,10 @@ export class AuthTable {
     if (!this.#enabled) throw new Rejection('auth-not-enabled')
     if (!this.#users.has(user)) throw new Rejection('login-failed')
     this.#listener?.tokenGranted(token, user, notAfterMs)
+  }
+
+  revokeToken(grantIndex: number): void {
+    this.#listener?.tokenRevoked(grantIndex)
   }
 
   #rangesOf(user: string, access: 'read' | 'write'): KeyRange[] {

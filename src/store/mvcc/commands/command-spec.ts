@@ -101,6 +101,7 @@ export interface CommandContext {
     change(stage: Stage, request: ChangeAuth, actor: string | undefined): void
     overwrite(stage: Stage, access: Access): string[]
     grantToken(user: string, token: string, notAfterMs?: number): void
+    revokeToken(grantIndex: number): void
   }
   readonly rules: {
     readonly all: readonly Rule[]

@@ -8,6 +8,7 @@ import { keysOf } from '../key-set.js'
 import {
   firstVersion,
   leasedSettingsVersion,
+  logOutVersion,
   namedGrantsVersion,
   rolloutRecordsVersion,
   rulesVersion,
@@ -35,6 +36,7 @@ import {
   applyPublishMember,
   applyPut,
   applyRaiseRevision,
+  applyRevokeToken,
   applyRollback,
   applySetClusterVersion,
   applySetDowngrade,
@@ -184,6 +186,14 @@ export const commandTable: CommandTable = {
     cost: free,
     revision: undefined,
     apply: applyGrantToken,
+  },
+  revokeToken: {
+    since: logOutVersion,
+    permissions: 'internal',
+    changesData: false,
+    cost: free,
+    revision: undefined,
+    apply: applyRevokeToken,
   },
   changeMembers: {
     since: firstVersion,

@@ -29,6 +29,8 @@ import {
   type RaiseRevision,
   RaiseRevisionResponse,
   ResponseHeader,
+  type RevokeToken,
+  RevokeTokenResponse,
   type RollbackRequest,
   RollbackResponse,
   type SetClusterVersion,
@@ -266,6 +268,14 @@ export function applyGrantToken(
   const token = `${tokenPrefix}.${context.index}`
   context.auth.grantToken(user, token, notAfterMs)
   return { response: GrantTokenResponse.create({ header: header(context), token }) }
+}
+
+export function applyRevokeToken(
+  context: CommandContext,
+  { grantIndex }: RevokeToken,
+): CommandResult {
+  context.auth.revokeToken(grantIndex)
+  return { response: RevokeTokenResponse.create({ header: header(context) }) }
 }
 
 export function applyRaiseRevision(

@@ -158,6 +158,7 @@ test('running watches are checked only after a change that can remove a permissi
     userChanged: ignore,
     allChanged: ignore,
     tokenGranted: ignore,
+    tokenRevoked: ignore,
   })
   permissionsChanged.mockClear()
   await setup.change({ userAdd: AuthUserAddRequest.create({ name: 'bob' }) })
