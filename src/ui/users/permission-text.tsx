@@ -1,5 +1,6 @@
 import { shown } from '../base/bytes.js'
 import { accessNames, type Permission, prefixOf } from './user-store.js'
+import { visible } from './visible.js'
 
 export function PermissionText({ permission }: { readonly permission: Permission }) {
   return (
@@ -12,8 +13,10 @@ export function PermissionText({ permission }: { readonly permission: Permission
 
 export function describeKeys(permission: Permission): string {
   const { key, end } = permission
-  if (end === '') return shown(key)
+  if (end === '') return visible(shown(key))
   const prefix = prefixOf(permission)
   if (prefix === '') return 'all keys'
-  return prefix === undefined ? `${shown(key)} to ${shown(end)}` : `${shown(prefix)}…`
+  if (prefix !== undefined) return `${visible(shown(prefix))}…`
+  const start = visible(shown(key))
+  return end === '\0' ? `all keys from ${start} onward` : `${start} to ${visible(shown(end))}`
 }

@@ -1,4 +1,4 @@
-import { type Bytes, shown } from '../base/bytes.js'
+import type { Bytes } from '../base/bytes.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { linkToKey } from '../base/route.js'
 import { describeKeys } from './permission-text.js'
@@ -31,7 +31,7 @@ export function ReadableKeys({ onChoose }: { onChoose(prefix: Bytes): void }) {
               )}
               {permission.end === '' && (
                 <a class="mono" href={linkToKey(permission.key)}>
-                  {shown(permission.key)}
+                  {describeKeys(permission)}
                 </a>
               )}
               {prefix === undefined && permission.end !== '' && (

@@ -1,13 +1,17 @@
 import { useState } from 'preact/hooks'
+import { spaceProblem } from '../../transfer/keys/prefix-rule.js'
 import { bytesOf, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
+import type { Question } from '../base/confirmation.js'
 import { Dialog } from '../base/dialog.js'
 import type { Server } from '../base/server.js'
 import { describeKeys, PermissionText } from './permission-text.js'
 import { type ChangingProps, DialogEnd, useChange } from './user-dialog.js'
 import { accessNames, additiveGrant, type Permission, type Role } from './user-store.js'
+import { visible } from './visible.js'
 
 export function RoleDialog({
   role: { name, permissions },
+  absence,
   onChanged,
   onClose,
 }: ChangingProps & { readonly role: Role }) {
@@ -22,41 +26,43 @@ export function RoleDialog({
       action: 'Remove permission',
     })
   }
-  const grantAll = {
-    title: `Grant ${name} access to all keys?`,
-    consequence: 'Users with this role get this access to every key, including those added later.',
-    action: 'Grant all keys',
-  }
   return (
-    <Dialog title={`Role ${name}`} onClose={onClose}>
-      <ul class="permissions" aria-label="Permissions">
-        {permissions.map((permission) => (
-          <li key={`${permission.key} ${permission.end}`}>
-            <PermissionText permission={permission} />
-            <button
-              type="button"
-              aria-label={`Remove ${describeKeys(permission)}`}
-              onClick={() => remove(permission)}
-            >
-              Remove
-            </button>
-          </li>
-        ))}
-        {permissions.length === 0 && <li class="quiet">No permissions yet.</li>}
-      </ul>
-      <NewPermission
-        onAdd={(added, isAll) =>
-          change(
-            'role/grant',
-            { subject: added, build: (server: Server) => additiveGrant(server, name, added) },
-            'Added.',
-            isAll ? grantAll : undefined,
-          )
-        }
-      />
+    <Dialog title={`Role ${visible(name)}`} onClose={onClose}>
+      {absence !== undefined ? (
+        <p>{absence}</p>
+      ) : (
+        <>
+          <ul class="permissions" aria-label="Permissions">
+            {permissions.map((permission) => (
+              <li key={`${permission.key} ${permission.end}`}>
+                <PermissionText permission={permission} />
+                <button
+                  type="button"
+                  aria-label={`Remove ${describeKeys(permission)}`}
+                  onClick={() => remove(permission)}
+                >
+                  Remove
+                </button>
+              </li>
+            ))}
+            {permissions.length === 0 && <li class="quiet">No permissions yet.</li>}
+          </ul>
+          <NewPermission
+            onAdd={(added, typed) =>
+              change(
+                'role/grant',
+                { subject: added, build: (server: Server) => additiveGrant(server, name, added) },
+                'Added.',
+                grantQuestion(name, typed),
+              )
+            }
+          />
+        </>
+      )}
       {said}
       <DialogEnd
         title="Delete role"
+        isDisabled={absence !== undefined}
         run={() =>
           revoke('role/delete', { role: name }, { role: name }, `Deleted ${name}.`, {
             title: `Delete role ${name}?`,
@@ -70,19 +76,39 @@ export function RoleDialog({
   )
 }
 
+/** `typed` is the key or prefix, or empty for all keys. */
+function grantQuestion(role: string, typed: string): Question | undefined {
+  if (typed === '') {
+    return {
+      title: `Grant ${role} access to all keys?`,
+      consequence:
+        'Users with this role get this access to every key, including those added later.',
+      action: 'Grant all keys',
+    }
+  }
+  const space = spaceProblem(typed)
+  if (space === undefined) return undefined
+  return {
+    title: 'Keep the whitespace?',
+    consequence: `The permission covers only keys that have it too: ${space}.`,
+    action: 'Keep whitespace',
+  }
+}
+
 function NewPermission({
   onAdd,
 }: {
-  onAdd(permission: Permission, isAll: boolean): Promise<boolean>
+  onAdd(permission: Permission, typed: string): Promise<boolean>
 }) {
   const [access, setAccess] = useState<Permission['access']>('READWRITE')
   const [match, setMatch] = useState('prefix')
   const [text, setText] = useState('')
   const add = async () => {
-    const key = match === 'all' ? '' : bytesOf(text)
+    const typed = match === 'all' ? '' : text
+    const key = bytesOf(typed)
     const range = match === 'key' ? { key: toBase64(key), range_end: '' } : prefixRange(key)
     const added = { access, key: fromBase64(range.key), end: fromBase64(range.range_end) }
-    if (await onAdd(added, key === '')) setText('')
+    if (await onAdd(added, typed)) setText('')
   }
   return (
     <form

@@ -1,5 +1,6 @@
 import { useRef, useState } from 'preact/hooks'
 import { shellWord } from '../../base/encoding/quoting.js'
+import { spacedNameProblem } from '../../domain/rules/spaced-name.js'
 import { type Bytes, shown } from '../base/bytes.js'
 import type { Question } from '../base/confirmation.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
@@ -8,9 +9,13 @@ import { useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
 import { countLeasesOf, revokeLeasesOf } from '../leases/lease-store.js'
 import { describeRemaining, type Revocation } from './revocation.js'
+import { RoleCheckbox } from './role-checkbox.js'
 import { checkUserName, readAccess, type User } from './user-store.js'
+import { visible } from './visible.js'
 
 export interface ChangingProps {
+  /** Why the user or role can no longer be changed. It replaces the controls. */
+  readonly absence: string | undefined
   /** Called after a change on the server. */
   readonly onChanged: () => void
   readonly onClose: () => void
@@ -88,12 +93,14 @@ interface UserDialogProps extends ChangingProps {
 }
 
 export function UserDialog({
-  user: { name, roles: own },
+  user,
   roles,
   ownerPrefix,
+  absence,
   onChanged,
   onClose,
 }: UserDialogProps) {
+  const { name } = user
   const { change, revoke, said } = useChange(onChanged)
   const [password, setPassword] = useState('')
   const grantQuestion = (role: string): Question | undefined => {
@@ -128,43 +135,42 @@ export function UserDialog({
           },
         )
   return (
-    <Dialog title={`User ${name}`} onClose={onClose}>
-      <fieldset>
-        <legend>Roles</legend>
-        {roles.map((role) => (
-          <label key={role} class="check">
-            <input
-              type="checkbox"
-              defaultChecked={own.includes(role)}
-              onChange={async ({ currentTarget }) => {
-                const isGranted = currentTarget.checked
-                if (!(await setRole(role, isGranted))) currentTarget.checked = !isGranted
-              }}
-            />
-            {role}
-          </label>
-        ))}
-      </fieldset>
-      <form
-        class="line"
-        onSubmit={async (event) => {
-          event.preventDefault()
-          const question = {
-            title: `Change the password of ${name}?`,
-            consequence: 'Clients that use the current password will be unable to log in.',
-            action: 'Change password',
-          }
-          if (await change('user/changepw', { name, password }, 'Password changed.', question)) {
-            setPassword('')
-          }
-        }}
-      >
-        <PasswordField label="New password" value={password} onInput={setPassword} />
-        <button type="submit">Change</button>
-      </form>
+    <Dialog title={`User ${visible(name)}`} onClose={onClose}>
+      {absence !== undefined ? (
+        <p>{absence}</p>
+      ) : (
+        <>
+          <fieldset>
+            <legend>Roles</legend>
+            {roles.map((role) => (
+              <RoleCheckbox key={role} user={user} role={role} setRole={setRole} />
+            ))}
+          </fieldset>
+          <form
+            class="line"
+            onSubmit={async (event) => {
+              event.preventDefault()
+              const question = {
+                title: `Change the password of ${name}?`,
+                consequence: 'Clients that use the current password will be unable to log in.',
+                action: 'Change password',
+              }
+              if (
+                await change('user/changepw', { name, password }, 'Password changed.', question)
+              ) {
+                setPassword('')
+              }
+            }}
+          >
+            <PasswordField label="New password" value={password} onInput={setPassword} />
+            <button type="submit">Change</button>
+          </form>
+        </>
+      )}
       {said}
       <DialogEnd
         title="Delete user"
+        isDisabled={absence !== undefined}
         run={() =>
           change('user/delete', deletionOf(name), `Deleted ${name}.`, (server) =>
             deletionQuestion(server, name),
@@ -218,16 +224,18 @@ async function reuseQuestion(server: Server, name: string): Promise<Question | u
 
 interface DialogEndProps {
   readonly title: string
+  readonly isDisabled: boolean
   /** Deletes the user or role. */
   readonly run: () => Promise<boolean>
 }
 
-export function DialogEnd({ title, run }: DialogEndProps) {
+export function DialogEnd({ title, isDisabled, run }: DialogEndProps) {
   return (
     <div class="actions spread">
       <button
         type="button"
         class="danger"
+        disabled={isDisabled}
         onClick={async ({ currentTarget }) => {
           if (await run()) closeDialog({ currentTarget })
         }}
@@ -254,7 +262,11 @@ export function NewDialog({ kind, onMade, onClose }: NewDialogProps) {
   const [password, setPassword] = useState('')
   const make = async () => {
     const request = kind === 'user' ? { name, password } : { name }
-    const question = kind === 'user' ? (server: Server) => reuseQuestion(server, name) : undefined
+    const question = async (server: Server) => {
+      const space = spacedNameProblem(name)
+      if (space !== undefined) throw new Error(`${space}; remove it`)
+      return kind === 'user' ? reuseQuestion(server, name) : undefined
+    }
     if (await change(`${kind}/add`, request, '', question)) onMade(name)
   }
   return (

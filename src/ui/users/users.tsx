@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { Ownership } from './ownership.js'
@@ -7,6 +7,7 @@ import { RoleDialog } from './role-dialog.js'
 import { NewDialog, UserDialog } from './user-dialog.js'
 import { type ListedUser, listUsers, teamOf } from './user-list.js'
 import { type Access, type Role, readAccess } from './user-store.js'
+import { visible } from './visible.js'
 
 /** The open dialog. An empty name creates a new entry. */
 interface Opened {
@@ -58,6 +59,7 @@ function UsersAndRoles() {
       </div>
       {opened !== undefined && (
         <OpenedDialog
+          key={opened.name}
           opened={opened}
           access={value}
           onOpen={setOpened}
@@ -79,20 +81,21 @@ interface OpenedDialogProps {
 
 function OpenedDialog({ opened, access, onOpen, onChanged, onClose }: OpenedDialogProps) {
   const { kind, name } = opened
+  const absence = useAbsence(opened, access)
   if (name === '') {
     const onMade = (made: string) => {
       onChanged()
       onOpen({ kind, name: made })
     }
-    return <NewDialog key="new" kind={kind} onMade={onMade} onClose={onClose} />
+    return <NewDialog kind={kind} onMade={onMade} onClose={onClose} />
   }
   if (kind === 'user') {
     const user = access.users.find((each) => each.name === name) ?? { name, roles: [] }
     const roles = [...new Set(['root', ...access.roles.map((role) => role.name)])]
     return (
       <UserDialog
-        key={name}
         user={user}
+        absence={absence}
         roles={roles}
         ownerPrefix={teamOf(access.listed, name)}
         onChanged={onChanged}
@@ -101,7 +104,19 @@ function OpenedDialog({ opened, access, onOpen, onChanged, onClose }: OpenedDial
     )
   }
   const role = access.roles.find((each) => each.name === name) ?? { name, permissions: [] }
-  return <RoleDialog key={name} role={role} onChanged={onChanged} onClose={onClose} />
+  return <RoleDialog role={role} absence={absence} onChanged={onChanged} onClose={onClose} />
+}
+
+function useAbsence(
+  { kind, name }: Opened,
+  { isManager, users, roles }: Access,
+): string | undefined {
+  const exists = (kind === 'user' ? users : roles).some((each) => each.name === name)
+  // A new entry is opened before it is loaded.
+  const hasExisted = useRef(false)
+  hasExisted.current ||= exists
+  if (!isManager) return 'You no longer have the root role.'
+  return hasExisted.current && !exists ? `This ${kind} no longer exists.` : undefined
 }
 
 interface LogInRuleProps {
@@ -170,15 +185,15 @@ function Name({ kind, name, onOpen }: OpenerProps & Opened) {
   return (
     <dt>
       {onOpen === undefined ? (
-        name
+        visible(name)
       ) : (
         <button
           type="button"
           class="link"
-          aria-label={`Edit ${kind} ${name}`}
+          aria-label={`Edit ${kind} ${visible(name)}`}
           onClick={() => onOpen({ kind, name })}
         >
-          {name}
+          {visible(name)}
         </button>
       )}
     </dt>
@@ -199,7 +214,7 @@ function UserRow({ user, roles, onOpen }: UserRowProps) {
       <dd>
         {roles?.map((role) => (
           <span key={role} class={role === 'root' ? 'tag strong' : 'tag'}>
-            {role}
+            {visible(role)}
           </span>
         ))}
         <Ownership user={user} />
