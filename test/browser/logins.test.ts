@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { decodeJwt, SignJWT } from 'jose'
 import type { Browser, Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { Permission } from '../../src/wire/index.js'
 import { Authority, writeIdentity } from '../support/certificates.js'
 import type { ServedMember } from '../support/served-member.js'
@@ -48,6 +48,12 @@ async function duplicate(page: Page): Promise<Page> {
   const copy = await opening
   await button(copy, 'Log out').waitFor()
   return copy
+}
+
+/** Advances the date of the member, which runs in this process, beyond a token's lifetime. */
+function expireTokens(): void {
+  vi.setSystemTime(Date.now() + 301_000)
+  onTestFinished(() => void vi.useRealTimers())
 }
 
 async function save(page: Page, value: string) {
@@ -104,16 +110,17 @@ test.each([
 })
 
 test('an expired JWT is replaced, and after a reload needs a new login', async () => {
-  await using served = await serveUsers(`${jwt},ttl=4s`)
+  await using served = await serveUsers(jwt)
   await using visitor = await visitWithClock(browser, `${served.url}/#/keys/a`)
   const { page } = visitor
   await logIn(page, 'ann', 'hers')
   const token = await tokenOf(page)
   expect(decodeJwt(token).username).toBe('ann')
-  await expect.poll(() => userOf(served, token)).toBeUndefined()
+  expireTokens()
   await save(page, '2')
   expect(await tokenOf(page)).not.toBe(token)
   await page.reload()
+  expireTokens()
   await passTimeUntil(page.getByText('Your session has expired.'))
   await logIn(page, 'ann', 'hers')
   await save(page, '3')
@@ -124,9 +131,9 @@ test("an issuer's token logs in as the password, until it expires", async () => 
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const keys = join(folder.path, 'keys.json')
   writeFileSync(keys, JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }))
-  const sign = (expiry: string) =>
+  const sign = () =>
     new SignJWT({ iss: issuer, aud: 'shop', sub: 'job' })
-      .setExpirationTime(expiry)
+      .setExpirationTime('5m')
       .setProtectedHeader({ alg: 'ES256' })
       .sign(privateKey)
   await using served = await serveUsers(
@@ -137,10 +144,10 @@ test("an issuer's token logs in as the password, until it expires", async () => 
   await served.member.store.auth.changeUser({ name: 'ci', create: true, binding, grant })
   await using visitor = await visitWithClock(browser, `${served.url}/#/keys/a`)
   const { page } = visitor
-  await form(page).waitFor()
-  await logIn(page, 'ci', await sign('6s'))
+  await logIn(page, 'ci', await sign())
+  expireTokens()
   await passTimeUntil(page.getByText('Your session has expired.'))
-  await logIn(page, 'ci', await sign('5m'))
+  await logIn(page, 'ci', await sign())
   await save(page, '2')
 })
 
