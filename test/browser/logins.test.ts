@@ -207,7 +207,7 @@ test.each([
   const token = await tokenOf(page)
   await button(page, 'Read-only').click()
   await save(page, '2')
-  await button(page, 'Export').click()
+  await page.getByRole('button', { name: 'Export' }).click()
   await page.getByRole('dialog').press('Escape')
   await Promise.all([
     page.waitForResponse((response) => response.url().endsWith('/metrics') && response.ok()),
