@@ -1,5 +1,12 @@
 import type { MetastoreError } from './errors/errors.js'
 
+/** The credentials that a client presents. */
+export interface Credentials {
+  readonly token: string | undefined
+  /** Common name of the client certificate, if certificates are verified. */
+  readonly commonName?: string | undefined
+}
+
 /**
  * The identity behind a request. Spread {@link anonymous} to create one: a uniform shape keeps V8's
  * property lookups fast.

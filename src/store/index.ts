@@ -23,7 +23,6 @@ export { type ProgramStore, type Step, wrapStore } from './serving/wrap-store.js
 export type {
   CallerOptions,
   CallOptions,
-  Credentials,
   MemoryStatus,
   QuotaStatus,
   StorageStatus,

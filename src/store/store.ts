@@ -1,7 +1,7 @@
 import type { CancelSignal } from '../base/async/cancel-signal.js'
 import type { Claimant } from '../base/budgets/fair-budget.js'
 import type { ClientId } from '../base/budgets/fair-queue.js'
-import type { Caller } from '../base/caller.js'
+import type { Caller, Credentials } from '../base/caller.js'
 import type { RequestTiming } from '../base/time/request-timing.js'
 import type { RaftStatus } from '../consensus/driver/raft-node.js'
 import type { LeasedSettings } from '../domain/problems/leased-settings.js'
@@ -116,13 +116,6 @@ export interface CallOptions {
 export interface CallerOptions extends CallOptions {
   /** The identity to authorize. It has no default, so that forgetting it grants nothing. */
   readonly caller: Caller
-}
-
-/** The credentials that a client presents. */
-export interface Credentials {
-  readonly token: string | undefined
-  /** Common name of the client certificate, if certificates are verified. */
-  readonly commonName?: string | undefined
 }
 
 /** Authentication, users and roles. */
