@@ -59,7 +59,9 @@ test('a member serves each route, and demands a login or a permission where the 
   const notFound = await post(port, '/v3/kv/missing', {})
   const denial = /user name is empty|permission denied/
 
-  for (const { route, rpc, callers } of rows) {
+  // A logout revokes the token, so it goes last.
+  const rank = ({ rpc }) => Number(rpc === 'LogOut')
+  for (const { route, rpc, callers } of rows.toSorted((one, other) => rank(one) - rank(other))) {
     const body = { ...fields, ...otherFields[rpc] }
     const anonymous = await post(port, route, body)
     const asUser = await post(port, route, body, { authorization: token })
