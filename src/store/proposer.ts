@@ -23,6 +23,7 @@ import { type ApplyTurns, needsTurn } from './apply-turns.js'
 import { type AuthTable, type CommandResponse, Rejection } from './mvcc/index.js'
 import { type ApplyCost, type CostParts, estimateCost } from './proposal-rules/apply-cost.js'
 import { checkProposal, type ProposalCheckParts } from './proposal-rules/check-proposal.js'
+import { rejectOnFullLog } from './proposal-rules/disk-space.js'
 import { internalHeader, trustedHeaderOf } from './proposal-rules/headers.js'
 import { isOwnWrite } from './proposal-rules/own-writes.js'
 import { withQuotaBypass } from './proposal-rules/quota-bypass.js'
@@ -315,7 +316,8 @@ export class Proposer {
     cost: ApplyCost,
   ): Promise<Response> {
     if (this.#isClosed) return Promise.reject(new MetastoreError('server-stopped'))
-    const { stamps } = this.#parts
+    const { stamps, node } = this.#parts
+    if (node.isOutOfSpace && !options.caller.bypassesAuth) return rejectOnFullLog(node, options)
     const rejection = checkProposal(this.#parts, command, cost)
     if (rejection !== undefined) return Promise.reject(rejection)
     if (stamps.appliesTo(command)) {

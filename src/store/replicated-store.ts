@@ -357,6 +357,12 @@ export class ReplicatedStore implements Store {
     return this.#parts.node.status()
   }
 
+  /** Whether this member cannot store new entries or their results, so that it falls behind. */
+  isDiskFull(): boolean {
+    const { node, engine } = this.#parts
+    return node.isOutOfSpace || engine.failure?.code === 'no-space'
+  }
+
   storageStatus(): StorageStatus {
     const { totalBytes, inUseBytes } = this.#parts.engine.sizes()
     const { quota, alarms, leases } = this.#parts.state.keyValues

@@ -381,10 +381,7 @@ export interface SnapshotCallOptions extends CallOptions {
 }
 
 export interface MembersOptions extends CallOptions {
-  /**
-   * Whether to wait until all previously acknowledged changes are applied locally. Defaults to
-   * false.
-   */
+  /** Whether to first apply all previously acknowledged changes locally. Defaults to false. */
   readonly linearizable?: boolean
 }
 
@@ -510,6 +507,8 @@ export interface Store {
   /** Opens a watch stream that sends its responses to `sink`. The caller must close it. */
   watch(sink: WatchSink, options: CallerOptions): WatchStream
   watchStatus(): WatchStatus
+  /** @internal */
+  isDiskFull(): boolean
   /**
    * Transfers leadership to a voter, and resolves when it has become the leader.
    * @throws MetastoreError `not-leader` if this member is not the leader, `bad-leader-transferee`

@@ -7,7 +7,12 @@ import { type CallContext, failFastHeader } from '../../net/rpc/call-context.js'
 import { inProcessPeer } from '../../net/rpc/in-process-peer.js'
 import type { Interceptor } from '../../net/rpc/interceptor.js'
 import type { Store } from '../../store/store.js'
-import { AuthService, KvService } from '../../wire/generated/services.js'
+import {
+  AuthService,
+  ElectionService,
+  KvService,
+  WatchService,
+} from '../../wire/generated/services.js'
 import type { RangeRequest } from '../../wire/index.js'
 import { type MethodRow, methodRows } from '../../wire/methods.js'
 import { certificateGate } from './certificate-gate.js'
@@ -118,17 +123,27 @@ export function lacksLeader(raft: { readonly leaderId: bigint }): boolean {
 /** Consecutive leaderless election timeouts before streams that require a leader are aborted. */
 const maxElectionTimeouts = 3
 const loginChecksPerElectionTimeout = 4
+/** These streams go silent on a member that applies nothing. Renewals are forwarded, and continue. */
+const eventStreams: ReadonlySet<string> = new Set([
+  WatchService.watch.path,
+  ElectionService.observe.path,
+])
 
 /**
  * Rejects requests with `hasleader: true` metadata while there is no leader, and aborts such
  * streams if that persists. A new watch or keep-alive stream, and the login before it, wait for an
  * election that has just begun: clients reopen their streams at the moment when the leader dies, and
  * etcd's Go client gives them up after `no leader`.
+ *
+ * A member that has fallen behind on a full disk aborts its event streams likewise.
+ * A lock waiter there would otherwise keep its lease, miss its turn and block all others.
  */
 class LeaderRequirement {
   readonly #options: MemberInterceptorsOptions
-  readonly #streams = new Set<CallContext>()
+  /** Each stream, with its method's path. */
+  readonly #streams = new Map<CallContext, string>()
   #timeoutsWithoutLeader = 0
+  #isProbing = false
   #timer: Timer | undefined
 
   constructor(options: MemberInterceptorsOptions) {
@@ -144,7 +159,7 @@ class LeaderRequirement {
         const hasLeader = !this.#lacksLeader()
         const waits = isLogin ? context.metadata(failFastHeader) !== 'true' : kind === 'bidi-stream'
         if (!hasLeader && !waits) throw new MetastoreError('no-leader')
-        if (kind !== 'unary') this.#addStream(context)
+        if (kind !== 'unary') this.#addStream(context, path)
         if (isLogin) this.#superviseLogin(context, waits).catch((error) => context.abort(error))
         if (hasLeader) return undefined
         return this.#options.store.untilElected({ signal: context.signal })
@@ -174,8 +189,8 @@ class LeaderRequirement {
     }
   }
 
-  #addStream(context: CallContext): void {
-    this.#streams.add(context)
+  #addStream(context: CallContext, path: string): void {
+    this.#streams.set(context, path)
     context.onEnd(() => this.#removeStream(context))
     if (this.#timer === undefined) this.#schedule()
   }
@@ -196,9 +211,27 @@ class LeaderRequirement {
   #onElectionTimeout(): void {
     this.#timeoutsWithoutLeader = this.#lacksLeader() ? this.#timeoutsWithoutLeader + 1 : 0
     if (this.#timeoutsWithoutLeader >= maxElectionTimeouts) {
-      for (const context of this.#streams) context.abort(new MetastoreError('no-leader'))
+      this.#abortStreams(() => true)
       this.#timeoutsWithoutLeader = 0
     }
+    if (!this.#isProbing && this.#options.store.isDiskFull()) void this.#abortEventsIfBehind()
     this.#schedule()
+  }
+
+  /** If reads still work, the others commit nothing either, and a client could not log in there. */
+  async #abortEventsIfBehind(): Promise<void> {
+    this.#isProbing = true
+    try {
+      await this.#options.store.health.read()
+    } catch {
+      this.#abortStreams((path) => eventStreams.has(path))
+    }
+    this.#isProbing = false
+  }
+
+  #abortStreams(isAffected: (path: string) => boolean): void {
+    for (const [context, path] of this.#streams) {
+      if (isAffected(path)) context.abort(new MetastoreError('no-leader'))
+    }
   }
 }

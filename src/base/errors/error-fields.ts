@@ -24,6 +24,8 @@ export interface ErrorFields {
   readonly hasMoved?: boolean
   /** `member-mismatch`: the caller was also removed from the cluster. */
   readonly isCallerRemoved?: boolean
+  /** `no-space`: only this member's disk is known to be full, and the write was not proposed. */
+  readonly isOwnDisk?: boolean
 }
 
 const isString = (value: unknown): boolean => typeof value === 'string'
@@ -36,6 +38,7 @@ const validators: Readonly<Record<keyof ErrorFields, (value: unknown) => boolean
   missingSetting: isString,
   hasMoved: isBoolean,
   isCallerRemoved: isBoolean,
+  isOwnDisk: isBoolean,
 }
 
 /** Returns JSON in printable ASCII, which is valid as gRPC metadata. */

@@ -299,6 +299,10 @@ async function logIn(
   } catch (error) {
     // Like etcd's clients, work both before and after authentication is enabled.
     if (hasCode(error, 'auth-not-enabled')) return { connection, metadata: callMetadata }
+    // A login is a write. Reads and watches must not fail for it while another member has room.
+    if (hasCode(error, 'no-space')) {
+      throw new MetastoreError('no-space', error.message, { cause: error, detail: 'unreachable' })
+    }
     throw explainTokenRejection(error, request.password, Date.now())
   }
 }

@@ -43,6 +43,7 @@ import {
   type Link,
   withOrigin,
 } from './channel.js'
+import { FullDisks } from './full-disks.js'
 import { KeepAliveStream } from './keep-alive-stream.js'
 import { responseOf, type StartCall } from './open-call.js'
 import type { Method, Rpc, RpcOptions } from './rpc.js'
@@ -62,6 +63,9 @@ export interface RemoteStoreOptions extends ChannelOptions {
 interface RequestOptions extends RpcOptions {
   readonly isRevocation?: boolean
 }
+
+/** The errors that tell why no server took a request. */
+const notTaken = ['unreachable', 'learner-refuses', 'login-keys-unavailable', 'no-space'] as const
 
 /** The two steps of each attempt at a request. */
 interface Attempt {
@@ -92,6 +96,7 @@ export class RemoteStore implements StoreCalls, Rpc {
   readonly #urgentWatches: WatchStream
   readonly #keepAlives: KeepAliveStream
   readonly #revoked: RevokedLeases
+  readonly #fullDisks: FullDisks
 
   constructor(options: RemoteStoreOptions) {
     this.endpoints = options.endpoints
@@ -102,6 +107,7 @@ export class RemoteStore implements StoreCalls, Rpc {
     this.#credentials = credentialsOf(options)
     this.#revoked = new RevokedLeases(this, options.clock)
     this.#channel = new Channel({ ...options, onDisconnect: () => this.#revoked.recheck() })
+    this.#fullDisks = new FullDisks(options.clock)
     this.#keepAlives = new KeepAliveStream(options.clock)
     const watchOptions: WatchStreamOptions = {
       channel: this.#channel,
@@ -317,14 +323,13 @@ export class RemoteStore implements StoreCalls, Rpc {
         unreachable = undefined
         return await responseOf(attempt.startOn(link), signal, onMessage)
       } catch (error) {
+        const hasMoved = link !== undefined && this.#leaveFullDisk(link, error)
         if (link !== undefined) this.#failOver(link, error)
         if (signal.aborted) throw errorOfTimeout(signal.reason, unreachable)
         // Without a link, it was the login that failed, and the request was never sent.
-        if (!this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
+        if (!hasMoved && !this.#canBeSentAgain(error, repeatable || link === undefined)) throw error
         if (this.#channel.shouldGiveUp(error, startMs)) throw error
-        unreachable = hasCode(error, 'unreachable', 'learner-refuses', 'login-keys-unavailable')
-          ? error
-          : undefined
+        unreachable = hasCode(error, ...notTaken) ? error : undefined
         onRetry?.(error)
       }
       await pause(this.#clock, this.#channel.retryDelayMs(failures), signal)
@@ -343,6 +348,15 @@ export class RemoteStore implements StoreCalls, Rpc {
     return (
       hadNoEffect(error) || isStaleAuth(error, this.#credentials) || this.#channel.needsVoter(error)
     )
+  }
+
+  /** Returns whether the write had no effect, and another member may have room for it. */
+  #leaveFullDisk(link: Link, error: unknown): boolean {
+    if (!this.#fullDisks.leaves(link.connection, error, this.#channel.serverCount)) return false
+    this.#channel.retire(link.connection)
+    this.#watches.leave(link)
+    this.#urgentWatches.leave(link)
+    return true
   }
 
   /** Leaves a server that has no leader, is a learner or is not responding. Drops a stale token. */

@@ -205,7 +205,7 @@ export class NodeComponents implements ReadyHost {
 
   /** Called on every tick. */
   checkSpace(): void {
-    this.#ticksWithoutSpace = this.#spaceError === undefined ? 0 : this.#ticksWithoutSpace + 1
+    this.#ticksWithoutSpace = this.spaceError === undefined ? 0 : this.#ticksWithoutSpace + 1
     this.#rejectBlockedReads()
   }
 
@@ -213,10 +213,10 @@ export class NodeComponents implements ReadyHost {
   #rejectBlockedReads(): void {
     const { raft, heartbeatTicks } = this.#context
     if (this.#ticksWithoutSpace < fullDiskGraceHeartbeats * heartbeatTicks) return
-    if (this.#spaceError !== undefined) this.reads.rejectAfter(raft.logStatus.stable)
+    if (this.spaceError !== undefined) this.reads.rejectAfter(raft.logStatus.stable)
   }
 
-  get #spaceError(): MetastoreError | undefined {
+  get spaceError(): MetastoreError | undefined {
     return this.#context.stall.error ?? this.snapshotReceiver.spaceError
   }
 
@@ -284,7 +284,7 @@ export class NodeComponents implements ReadyHost {
     return new Proposals({
       memberId: context.memberId,
       raft: context.raft,
-      spaceError: () => this.#spaceError,
+      spaceError: () => this.spaceError,
       clock: context.clock,
       limits: context.limits,
       timeoutMs: context.timeoutMs,

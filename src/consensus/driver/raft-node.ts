@@ -229,6 +229,11 @@ export class RaftNode {
     return this.#components.health.clock
   }
 
+  /** Whether this member takes no proposals and stores no entries, because its disk is full. */
+  get isOutOfSpace(): boolean {
+    return !this.#stopped && this.#components.spaceError !== undefined
+  }
+
   /** Index of the last local log entry, committed or not. */
   get lastIndex(): number {
     return this.#raft.logStatus.lastIndex

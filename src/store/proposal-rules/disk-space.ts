@@ -1,4 +1,6 @@
+import { errorCatalogue } from '../../base/errors/error-catalogue.js'
 import { MetastoreError } from '../../base/errors/errors.js'
+import type { ProposeOptions, RaftNode } from '../../consensus/driver/index.js'
 import type { Command } from '../../wire/index.js'
 import type { Engine } from '../engine/index.js'
 import { costOf } from '../mvcc/index.js'
@@ -28,5 +30,27 @@ export function storageErrorOf(
     (header === internalHeader && leaseGrant !== undefined)
   const bytes = isExempt ? 0 : costOf(command) + copiedBytes
   if (bytes === 0) return undefined
-  return failure ?? (admitsGrowth?.(bytes) === false ? new MetastoreError('no-space') : undefined)
+  return failure !== undefined || admitsGrowth?.(bytes) === false ? fullDiskError() : undefined
+}
+
+/**
+ * Rejects a write on a member that stores no entries. It sends the client away only if the others
+ * go on without this member. Otherwise the client could not log in there, and would lose its reads.
+ */
+export async function rejectOnFullLog(
+  node: Pick<RaftNode, 'readIndex'>,
+  options: ProposeOptions,
+): Promise<never> {
+  try {
+    await node.readIndex(options)
+  } catch {
+    throw fullDiskError()
+  }
+  throw new MetastoreError('no-space')
+}
+
+/** Its field tells a client that another member may take the write. */
+function fullDiskError(): MetastoreError {
+  const { message } = errorCatalogue['no-space']
+  return new MetastoreError('no-space', message, { fields: { isOwnDisk: true } })
 }

@@ -136,6 +136,7 @@ export class FakeStore implements Store {
     untilOpen: async () => {},
     whenOpen: (listener) => listener(),
   }
+  isDiskFull = () => false
   readonly health: Store['health'] = {
     read: () => this.#answer('health.read', {}, {}, undefined),
     write: () => this.#answer('health.write', {}, {}, undefined),

@@ -184,3 +184,36 @@ describe.each(['before', 'during'])(
     })
   },
 )
+
+describe('a member with a full disk', () => {
+  async function serveFull() {
+    const member = await serveMember()
+    member.store.isDiskFull = () => true
+    return member
+  }
+
+  test('aborts the watches that require a leader once it is behind, but no renewals', async () => {
+    await using member = await serveFull()
+    vi.spyOn(member.store.health, 'read').mockRejectedValue(new MetastoreError('no-leader'))
+    const renewals = member.client.open(LeaseService.leaseKeepAlive, requiringLeader())
+    renewals.send(LeaseKeepAliveRequest.create())
+    await renewals.at(0)
+    const watch = await openWatch(member, requiringLeader())
+    await member.clock.advance(3 * electionTimeoutMs)
+    await watch.until(() => watch.ended !== undefined)
+    expect(watch.ended).toEqual(noLeader)
+    renewals.send(LeaseKeepAliveRequest.create())
+    await renewals.at(1)
+    expect(renewals.ended).toBeUndefined()
+  })
+
+  test('keeps its watches while it is current', async () => {
+    await using member = await serveFull()
+    const watch = await openWatch(member, requiringLeader())
+    await member.clock.advance(6 * electionTimeoutMs)
+    const range = member.client.open(KvService.range)
+    range.send(RangeRequest.create())
+    await range.at(0)
+    expect(watch.ended).toBeUndefined()
+  })
+})

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { anonymous } from '../../../src/base/caller.js'
 import { hasCode } from '../../../src/base/errors/errors.js'
 import {
   AlarmAction,
@@ -152,3 +153,31 @@ test('the NOSPACE alarm stops appends, but not deletion', async () => {
   await alarm(AlarmAction.ACTIVATE)
   expect((await topic.delete()).failures).toEqual([])
 })
+
+test.each([1, 2])(
+  'a full follower sends its writers away only if the others go on (%i full)',
+  async (fullCount) => {
+    const names = ['a', 'b', 'c']
+    const { cluster } = await startCluster(names, names)
+    const leads = (name: string) => cluster.store(name).getRaftStatus().state === 'leader'
+    const leader = cluster.store(names.find(leads) ?? '')
+    const full = names.filter((name) => !leads(name)).slice(0, fullCount)
+    const follower = cluster.store(full[0] ?? '')
+    const key = Buffer.from('key')
+    const errorOf = (request: Promise<unknown>) => cluster.complete(request).catch((error) => error)
+    const ownDisk = { code: 'no-space', fields: { isOwnDisk: true } }
+    const disks = full.map((name) => cluster.machine(name).disk)
+    for (const disk of disks) disk.capacityBytes = disk.usedBytes
+    await cluster.clock.advance(2000)
+    expect(await errorOf(follower.put({ key, value }))).toMatchObject(ownDisk)
+
+    for (const disk of disks) disk.capacityBytes = 0
+    const large = Buffer.alloc(1024 * 1024)
+    for (let count = 0; count < 10 && !follower.isDiskFull(); count++) {
+      await errorOf(leader.put({ key, value: large }))
+    }
+    expect([follower.isDiskFull(), leader.isDiskFull()]).toEqual([true, false])
+    const { code, fields } = await errorOf(follower.deleteRange({ key }, { caller: anonymous }))
+    expect({ code, fields }).toEqual(fullCount === 1 ? ownDisk : { code: 'no-space' })
+  },
+)
