@@ -2,7 +2,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../src/client/index.js'
 import type { ServedMember } from '../support/served-member.js'
-import { launchBrowser, serveKeys, visit } from './browser.js'
+import { launchBrowser, passTimeUntil, serveKeys, visit, visitWithClock } from './browser.js'
 
 const markup = '<img src=x onerror=alert(1)><b>bold'
 
@@ -89,19 +89,22 @@ test("shows each consumer's lag, and more than 100 consumers on request", async 
     .topics.consumer('jobs', { name: markup, autoCommit: true, startOffsets: { 0: 1 } })
   await consumer.ready()
   await consumer.close()
-  await using visitor = await visit(browser, `${served.url}/#/topics`)
+  await using visitor = await visitWithClock(browser, `${served.url}/#/topics`)
   await visitor.page.getByText('jobs').click()
   const section = visitor.page.getByLabel('Consumers of jobs')
   await section.getByText(`${markup} in app/ lag 2`).waitFor()
   await section.getByRole('button', { name: markup }).click()
   await section.getByRole('row', { name: '0 1 3 2' }).waitFor()
 
+  await append('jobs', 0, ['d'])
+  await passTimeUntil(section.getByRole('row', { name: '0 1 4 3' }))
+
   const offsets = await client.get(`app/__consumers/jobs/${markup}`)
   await Promise.all(
     Array.from({ length: 100 }, (_, at) => client.put(`z/__consumers/jobs/${at}`, offsets)),
   )
-  await section.getByRole('button', { name: 'Update lag' }).click()
+  await section.getByRole('button', { name: 'Find new consumers' }).click()
   await section.getByRole('button', { name: 'Find all consumers' }).click()
   await section.getByText('99 in z/').waitFor()
-  expect(await section.getByText('lag 2').count()).toBe(101)
+  expect(await section.getByText('lag 3').count()).toBe(101)
 })

@@ -71,8 +71,17 @@ export async function readConsumerLags(
   topic: string,
   limits: SearchLimits = {},
 ): Promise<Coverage & { readonly consumers: readonly ConsumerLag[] }> {
-  const folder = `${offsetsFolder}${topic}/`
-  const { keys, ...coverage } = await findKeys(source, folder, limits)
+  const { keys, ...coverage } = await findOffsetKeys(source, topic, limits)
+  return { ...coverage, consumers: await readLagsOf(source, topic, keys) }
+}
+
+/** Takes the keys of {@link findOffsetKeys}, so that a refresh needs no search. */
+export async function readLagsOf(
+  source: LagSource,
+  topic: string,
+  keys: readonly ByteString[],
+): Promise<ConsumerLag[]> {
+  const folder = folderOf(topic)
   const values: ByteString[] = []
   for (let start = 0; start < keys.length; start += parallelReads) {
     const reads = keys.slice(start, start + parallelReads).map((key) => source.readValue(key))
@@ -81,7 +90,7 @@ export async function readConsumerLags(
   // Read last, or a consumer that keeps up would appear to be past the end.
   const current = await source.readTopic()
   const leaders = leadersOf(current)
-  const consumers = keys.flatMap((key, index) => {
+  return keys.flatMap((key, index) => {
     const stored = parseOffsets(values[index] ?? '')
     if (stored === undefined) return []
     const partitions = positionsOf(stored, current).map((position) => ({
@@ -93,7 +102,10 @@ export async function readConsumerLags(
     const at = key.indexOf(folder)
     return { namespace: key.slice(0, at), name: key.slice(at + folder.length), lag, partitions }
   })
-  return { ...coverage, consumers }
+}
+
+function folderOf(topic: string): string {
+  return `${offsetsFolder}${topic}/`
 }
 
 /** Returns what the numbers alone do not say, or an empty string. */
@@ -105,11 +117,12 @@ export function lagNote({ offset, endOffset, lag, expired = 0 }: PartitionLag): 
 }
 
 /** Any prefix can be a client's namespace, so this searches all keys that the user may read. */
-async function findKeys(
+export async function findOffsetKeys(
   source: LagSource,
-  folder: string,
+  topic: string,
   { maxKeys = Number.POSITIVE_INFINITY, maxRequests = Number.POSITIVE_INFINITY }: SearchLimits,
 ): Promise<Coverage & { readonly keys: readonly ByteString[] }> {
+  const folder = folderOf(topic)
   const search = async (ranges: readonly SearchRange[], isRestricted: boolean) => {
     const keys: ByteString[] = []
     const left = [...ranges]

@@ -1,39 +1,53 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
-import { type ConsumerLag, lagNote, readConsumerLags } from '../../domain/keys/consumer-lag.js'
+import {
+  type ConsumerLag,
+  findOffsetKeys,
+  lagNote,
+  readLagsOf,
+} from '../../domain/keys/consumer-lag.js'
 import { excerpt } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
+import { usePolled } from '../base/use-polled.js'
 import { lagSourceOf } from './consumer-store.js'
 
 /** Keeps opening a topic cheap, however large the store is. */
 const firstLimits = { maxKeys: 100, maxRequests: 20 }
 const maxNameBytes = 200
 
-export function Consumers({ topic }: { readonly topic: string }) {
+export interface ConsumersProps {
+  readonly topic: string
+  /** How often the lag is read. The search for consumers is repeated only on request. */
+  readonly intervalMs: number
+}
+
+export function Consumers({ topic, intervalMs }: ConsumersProps) {
   const { server } = useSurroundings()
   const [findsAll, setFindsAll] = useState(false)
   const closed = useMemo(() => new AbortController(), [])
   useEffect(() => () => closed.abort(), [closed])
   const source = lagSourceOf(server, topic, closed.signal)
-  const load = () => readConsumerLags(source, topic, findsAll ? {} : firstLimits)
-  const { value, error, reload } = useLoaded(load, [server, findsAll])
+  const find = () => findOffsetKeys(source, topic, findsAll ? {} : firstLimits)
+  const { value: found, error: searchError, reload } = useLoaded(find, [server, findsAll])
+  const read = async () => found && readLagsOf(source, topic, found.keys)
+  const { value: consumers, error = searchError } = usePolled(read, [found], intervalMs)
   return (
     <section class="records consumers" aria-label={`Consumers of ${topic}`}>
       <header>
         <h2>Consumers</h2>
         <button type="button" onClick={reload}>
-          Update lag
+          Find new consumers
         </button>
       </header>
       {error !== undefined && <p class="failure">{error.message}</p>}
-      {value?.consumers.map((each) => (
+      {consumers?.map((each) => (
         <ConsumerRow key={JSON.stringify([each.namespace, each.name])} {...each} />
       ))}
-      {value?.consumers.length === 0 && <p class="quiet">No named consumers found.</p>}
-      {value?.isRestricted && (
+      {consumers?.length === 0 && <p class="quiet">No named consumers found.</p>}
+      {found?.isRestricted && (
         <p class="quiet">Only consumers whose offsets you may read are shown.</p>
       )}
-      {value?.isTruncated && (
+      {found?.isTruncated && (
         <p class="quiet">
           Not all keys were searched.{' '}
           <button type="button" class="link" disabled={findsAll} onClick={() => setFindsAll(true)}>

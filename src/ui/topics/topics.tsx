@@ -108,7 +108,7 @@ function TopicDetails({ topic }: { readonly topic: string }) {
   return (
     <>
       <Partitions partitions={partitions} />
-      <Consumers topic={topic} />
+      <Consumers topic={topic} intervalMs={readIntervalMs} />
       <LatestRecords topic={topic} partitionCount={partitions.length} />
     </>
   )
