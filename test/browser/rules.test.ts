@@ -172,7 +172,9 @@ test('the top page shows the quotas that overlap its prefix', async () => {
   const quotas = visitor.page.getByRole('region', { name: 'Quotas' })
   const cells = () => quotas.getByRole('cell').allTextContents()
   const data = ['data/', '512 B of 1 KiB', '50%', '–']
-  await expect.poll(cells).toEqual(['<b>/', '–', '–', '2,000', ...data])
+  await expect.poll(cells).toEqual(['<b>/', '–', '–', '2,000 per second', ...data])
+  await quotas.getByRole('columnheader', { name: 'Write limit' }).waitFor()
+  await quotas.getByText('its value and 256 bytes').waitFor()
   await quotas.getByRole('link', { name: 'data/' }).click()
   await expect.poll(cells).toEqual(data)
   await visitor.page.goto(`${served.url}/#/top/other/`)

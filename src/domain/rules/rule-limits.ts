@@ -18,6 +18,9 @@ export const ruleLimits = {
   minMarginBytes: 256 * 1024,
 } as const
 
+/** What each version costs in a quota besides its key and value, as etcd estimates it. */
+export const versionOverheadBytes = 256
+
 /** The CPU time that compiling a schema and checking one prefix may take. */
 export const schemaCheckMs = 2000
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { quotaWarningFraction } from '../../domain/rules/rule-limits.js'
+import { quotaWarningFraction, versionOverheadBytes } from '../../domain/rules/rule-limits.js'
 import type { Bytes } from '../base/bytes.js'
 import { formatBytes, formatCount } from '../base/format.js'
 import { useRepeated, useSurroundings } from '../base/hooks.js'
@@ -38,7 +38,7 @@ export function Quotas({ prefix }: { readonly prefix: Bytes }) {
             <th>Prefix</th>
             <th class="quiet">Used</th>
             <th>Percent</th>
-            <th class="quiet">Writes per second</th>
+            <th class="quiet">Write limit</th>
           </tr>
         </thead>
         <tbody>
@@ -47,6 +47,7 @@ export function Quotas({ prefix }: { readonly prefix: Bytes }) {
           ))}
         </tbody>
       </table>
+      <p class="quiet">{`Each version of a key uses its key, its value and ${versionOverheadBytes} bytes, until it is compacted.`}</p>
     </section>
   )
 }
@@ -66,7 +67,9 @@ function QuotaRow({ prefix, bytes, usedBytes, writesPerSecond }: Quota) {
       <td class={isLow ? 'failed' : undefined}>
         {hasSize ? `${Math.floor((usedBytes * 100) / bytes)}%` : '–'}
       </td>
-      <td class="quiet">{writesPerSecond > 0 ? formatCount(writesPerSecond) : '–'}</td>
+      <td class="quiet">
+        {writesPerSecond > 0 ? `${formatCount(writesPerSecond)} per second` : '–'}
+      </td>
     </tr>
   )
 }

@@ -1,4 +1,5 @@
 import { keyAfter } from '../../../base/encoding/bytes.js'
+import { versionOverheadBytes } from '../../../domain/rules/rule-limits.js'
 import { AttachedKeys } from './attached-keys.js'
 import { type KeyChange, KeyRecords } from './key-records.js'
 import { Leaf, leafCapacity } from './leaf.js'
@@ -6,9 +7,6 @@ import { PastVersions } from './past-versions.js'
 import { RecentRevisions } from './recent-revisions.js'
 import { Separators } from './separators.js'
 import { Tombstones } from './tombstones.js'
-
-/** Per-version overhead in bytes, as etcd estimates it. */
-const versionOverheadBytes = 256
 
 /** The change that records a deletion. */
 export function deletionAt(main: number, sub: number): KeyChange {
