@@ -38,6 +38,11 @@ export function spaceProblem(prefix: string): string | undefined {
   return `the prefix ${quote(prefix)} ${side} with whitespace`
 }
 
+/** {@link spaceProblem} for a prefix that is already encoded. */
+export function spaceProblemOfBytes(prefix: ByteString): string | undefined {
+  return spaceProblem(decodeUtf8(prefix) ?? '')
+}
+
 /** One key, or all keys that start with `name`. */
 interface Probe {
   readonly name: ByteString

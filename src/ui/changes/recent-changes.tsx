@@ -1,3 +1,4 @@
+import { spaceProblemOfBytes } from '../../transfer/keys/prefix-rule.js'
 import { bytesOf } from '../base/bytes.js'
 import { useSettled } from '../base/hooks.js'
 import { useQueryParameter } from '../base/route.js'
@@ -27,6 +28,7 @@ export function RecentChanges() {
       readVisibleChanges(server, folder, { ...request, before }, knownUpTo),
   )
   const isFiltered = filter.isActive || folder !== '' || nextBefore !== undefined
+  const space = spaceProblemOfBytes(folder)
   return (
     <>
       <header class="title">
@@ -58,6 +60,7 @@ export function RecentChanges() {
       {isLoaded && error === undefined && changes.length === 0 && (
         <p class="hint">
           {isFiltered ? describeNoMatch(nextBefore) : 'No changes since the last compaction.'}
+          {space !== undefined && ` Note that ${space}.`}
           {!showsLeased && ' Leased keys and rollout state are hidden.'}
         </p>
       )}

@@ -1,3 +1,4 @@
+import { folderOfBytes } from '../../transfer/keys/prefix-rule.js'
 import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import type { KeyValue } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
@@ -43,10 +44,20 @@ export async function readVisibleChanges(
 }
 
 async function readPage(server: Server, folder: Bytes, request: ChangesRequest): Promise<Changes> {
-  const pages = await readPermitted(server, folder, (range) =>
-    readChanges(server, { ...request, ...range, keys_only: true, limit: 100 }),
-  )
-  return merged(pages)
+  const read = (range: object) =>
+    readChanges(server, { ...request, ...range, keys_only: true, limit: 100 })
+  const pages = await Promise.all(rangesOf(folder).map((each) => readPermitted(server, each, read)))
+  return merged(pages.flat())
+}
+
+/** `app` selects the folder `app/` and the key `app`, but not `app-old/`. */
+function rangesOf(name: Bytes): Range[] {
+  const folder = folderOfBytes(name)
+  return folder === name ? [rangeOf(name)] : [rangeOf(folder), { key: name, end: `${name}\0` }]
+}
+
+function rangeOf(prefix: Bytes): Range {
+  return { key: prefix, end: fromBase64(prefixRange(prefix).range_end) }
 }
 
 /** Returns all readable keys that a revision changed, except leased keys and rollout state keys. */
@@ -58,7 +69,7 @@ export async function readRevisionKeys(server: Server, revision: string): Promis
     keys_only: true,
     limit: 1000,
   }
-  const found = await readPermitted(server, '', async (range) => {
+  const found = await readPermitted(server, rangeOf(''), async (range) => {
     const keys: Bytes[] = []
     for (let cursor = {}; ;) {
       const { events, next_before, next_resume_at } = await server.call<{
@@ -74,13 +85,12 @@ export async function readRevisionKeys(server: Server, revision: string): Promis
   return found.flat()
 }
 
-/** Calls `read` for the whole folder, or else for each part of it that the user can read. */
+/** Calls `read` for the whole range, or else for each part of it that the user can read. */
 async function readPermitted<Result>(
   server: Server,
-  folder: Bytes,
+  wanted: Range,
   read: (range: { key: string; range_end: string }) => Promise<Result>,
 ): Promise<Result[]> {
-  const wanted = { key: folder, end: fromBase64(prefixRange(folder).range_end) }
   const readRange = ({ key, end }: Range) =>
     read({ key: toBase64(key || '\0'), range_end: toBase64(end) })
   try {
