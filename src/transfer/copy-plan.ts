@@ -5,7 +5,7 @@ import { CopyError } from './copy-error.js'
 import { type PairContents, type PairRequest, readPair } from './copy-reading.js'
 import type { FileEntry } from './file-entry.js'
 import { type Change, planImport } from './import-plan.js'
-import { emptyLevelProblem, widePrefixProblem } from './keys/prefix-rule.js'
+import { emptyLevelProblem, spaceProblemOfBytes, widePrefixProblem } from './keys/prefix-rule.js'
 import { type LeftRule, rulesOfMove, rulesOfUndo } from './move-rules.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import type { TransferStore } from './transfer-store.js'
@@ -63,7 +63,10 @@ export async function planCopy(store: TransferStore, request: CopyRequest): Prom
     ...change,
     counterpart: source + change.key.slice(destination.length),
   }))
-  const risk = wideRisk(request) ?? (mode === 'move' ? overwriteRisk(changes) : imported.forced)
+  const pasted =
+    contents.destinationKeys.length === 0 ? spaceProblemOfBytes(request.destination) : undefined
+  const risk =
+    wideRisk(request) ?? pasted ?? (mode === 'move' ? overwriteRisk(changes) : imported.forced)
   const warnings = nestingWarnings(destination, changes, contents.destinationKeys)
   if (mode === 'move') {
     for (const [name, before] of settings)

@@ -5,7 +5,7 @@ import { belongsToClient } from '../domain/keys/client-keys.js'
 import { reservedPrefix } from '../domain/keys/reserved-prefix.js'
 import { CopyError } from './copy-error.js'
 import { importLimits } from './file-entry.js'
-import { folderOfBytes, namesOneKey } from './keys/prefix-rule.js'
+import { folderOfBytes, namesOneKey, spaceProblemOfBytes } from './keys/prefix-rule.js'
 import type { ByteString, StoredEntry } from './stored-entry.js'
 import type { TransferStore } from './transfer-store.js'
 import { quoteKey } from './utf8.js'
@@ -71,7 +71,9 @@ export async function rereadPair(store: TransferStore, pair: Pair): Promise<Pair
 }
 
 export function noKeysError(name: ByteString, { isKey }: Pair): CopyError {
-  return new CopyError('no-keys', `${quoteKey(name)} ${isKey ? 'does not exist' : 'has no keys'}`)
+  const absence = isKey ? 'does not exist' : 'has no keys'
+  const space = spaceProblemOfBytes(name)
+  return new CopyError('no-keys', `${space ? `${space}, and` : quoteKey(name)} ${absence}`)
 }
 
 async function resolvePair(store: TransferStore, request: PairRequest): Promise<Pair> {

@@ -35,17 +35,26 @@ export function selectionOf({
 
 /** Rejects a prefix that may come from an unset variable or a bad paste, unless the command has `--all`. */
 export function rejectWidePrefixes(
-  { name, flags }: ParsedCommand<{ readonly all: boolean }>,
+  command: ParsedCommand<{ readonly all: boolean }>,
   prefixes: readonly string[],
   use: PrefixUse,
 ): void {
+  const { name, flags } = command
   for (const prefix of flags.all ? [] : prefixes) {
-    const space = spaceProblem(prefix)
-    if (space) throw configurationError(`${name}: ${space}; remove it, or add --all to keep it`)
+    rejectPastedSpace(command, prefix)
     const problem = widePrefixProblem(prefix, use)
     if (problem === undefined) continue
     throw configurationError(`${name}: ${problem}; check for an unset variable, or add --all`)
   }
+}
+
+/** Rejects a prefix that begins or ends with whitespace, unless the command has `--all`. */
+export function rejectPastedSpace(
+  { name, flags }: ParsedCommand<{ readonly all: boolean }>,
+  prefix: string,
+): void {
+  const space = flags.all ? undefined : spaceProblem(prefix)
+  if (space) throw configurationError(`${name}: ${space}; remove it, or add --all to keep it`)
 }
 
 /** For a key that was probably meant as a prefix. */

@@ -10,7 +10,10 @@ import { flag } from './flag.js'
 const listFlags = [resultJsonFlag, ...clientFlags]
 const changeFlags = [auditReasonFlag, dryRunFlag, ...listFlags]
 
-const allFlag = flag('--all', 'Allow the prefix "/", or one with an empty level such as shop//')
+const allFlag = flag(
+  '--all',
+  'Allow the prefix "/", an empty level such as shop//, or whitespace at either end',
+)
 const prefix = ['<prefix>', 'Key prefix, such as shop/settings/', 'not-empty'] as const
 
 const schema = {

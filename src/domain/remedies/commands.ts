@@ -63,7 +63,7 @@ export const commandRemedies = {
   }),
   'force-prune': destructive({
     commands: () => ['--force'],
-    text: ([force]) => `check the prefix and the file, or add ${force} to prune anyway`,
+    text: ([force]) => `check the prefix and the file, or add ${force} to copy anyway`,
   }),
   'replace-edits': destructive({
     commands: () => ['--keep-edits'],
@@ -105,9 +105,9 @@ export const commandRemedies = {
     text: ([expand]) =>
       `Values with references are checked as plain text. If the service expands them, add ${expand} to "schema set".`,
   }),
-  'force-pruning-copy': destructive({
+  'force-copy': destructive({
     commands: () => ['--force'],
-    text: ([force]) => `check the source and the destination, or add ${force} to prune anyway`,
+    text: ([force]) => `check the source and the destination, or add ${force} to copy anyway`,
   }),
   'force-compaction': destructive({
     commands: () => ['--force'],

@@ -45,7 +45,7 @@ export function CopyDialog({ folder, onClose }: CopyDialogProps) {
       <CopyForm
         words={words}
         request={request}
-        confirmation="Prune anyway"
+        confirmation={prune ? 'Prune anyway' : 'Copy anyway'}
         describeAction={(changes) => describeAction(changes, 'Copy')}
         onDone={onDone}
         fields={

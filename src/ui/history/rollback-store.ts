@@ -6,6 +6,7 @@ import { formatBytes, formatCount } from '../base/format.js'
 import type { Header, KeyValue } from '../base/messages.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
+import { rejectPastedSpace } from '../import-export/pasted-space.js'
 
 /** A preview is held in memory. */
 const maxPreviewKeys = 100_000
@@ -46,6 +47,7 @@ export async function previewRollback(
   signal: AbortSignal,
 ): Promise<RollbackPreview> {
   const target = await resolve(server, point, signal)
+  await rejectPastedSpace(server, named.name, signal, target)
   const hasKeys = async (probe: Scope, revision: string) => {
     const request = { ...rangeOf(probe), revision, count_only: true }
     const { count = 0 } = await server.call<{ count?: string }>('kv/range', request, signal)

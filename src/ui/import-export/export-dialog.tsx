@@ -27,6 +27,7 @@ export function ExportDialog({ folder, onClose }: ExportDialogProps) {
   const [outcome, setOutcome] = useState<Outcome>({})
   const [closing] = useState(() => new AbortController())
   useEffect(() => () => closing.abort(), [])
+  useEffect(() => setOutcome({}), [edited, format])
   const run = async (form: Element) => {
     setOutcome({})
     setProgress(0)

@@ -14,6 +14,7 @@ import { folderOfBytes, namesOneKey } from '../../transfer/keys/prefix-rule.js'
 import { type Bytes, textOf } from '../base/bytes.js'
 import type { Server } from '../base/server.js'
 import { transferStoreOf } from './json-store.js'
+import { rejectPastedSpace } from './pasted-space.js'
 
 export type FileFormat = ExportFormat | ConfigFormat
 
@@ -43,6 +44,7 @@ export interface Exported {
 /** @throws if there are no keys, or the format cannot represent some of them */
 export async function exportPrefix(server: Server, request: ExportRequest): Promise<Exported> {
   const { prefix: given, format, signal } = request
+  await rejectPastedSpace(server, given, signal)
   const store = transferStoreOf(server, signal)
   const isKey = !isConfigFormat(format) && (await isOneKey(store, given))
   const prefix = isKey ? given : folderOfBytes(given)

@@ -22,6 +22,7 @@ import { type Bytes, excerpt } from '../base/bytes.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import type { Server } from '../base/server.js'
 import { transferStoreOf } from './json-store.js'
+import { rejectPastedSpace } from './pasted-space.js'
 
 export interface ImportRequest {
   readonly file: File
@@ -61,6 +62,7 @@ export async function previewImport(
   if (document !== undefined && !(Number.isSafeInteger(document) && document > 0)) {
     throw new Error('the YAML document must be a number, counted from 1')
   }
+  await rejectPastedSpace(server, prefix ?? '', signal)
   // One byte over the limit is enough to reject the file.
   const content = await file
     .slice(0, importLimits.bytes + 1)

@@ -35,10 +35,10 @@ export async function setSchema(
   process: CommandProcess,
 ): Promise<void> {
   const name = folderOf(command.operands[0] ?? '')
+  rejectUnsetLevel(command, name)
   if (!name.endsWith('/')) {
     throw configurationError(`schema set: the prefix ${quote(name)} must end with "/"`)
   }
-  rejectUnsetLevel(command, name)
   const prefix = Buffer.from(name)
   const reason = reasonOf(command)
   // The other commands do not need the validator.
@@ -178,10 +178,10 @@ export function copySchema(
   process: CommandProcess,
 ): Promise<void> {
   const [source = '', name = ''] = command.operands.map(folderOf)
+  rejectUnsetLevel(command, name)
   if (!name.endsWith('/')) {
     throw configurationError(`schema copy: the prefix ${quote(name)} must end with "/"`)
   }
-  rejectUnsetLevel(command, name)
   const reason = reasonOf(command)
   const subject = `the schema of ${quote(name)}`
   return withStore(command, process, async (store) => {

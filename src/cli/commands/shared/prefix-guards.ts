@@ -5,12 +5,15 @@ import { configurationError } from '../../../base/errors/errors.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import { emptyLevelProblem, widePrefixProblem } from '../../../transfer/keys/prefix-rule.js'
 import type { ParsedCommand } from '../../parsing/command-definition.js'
+import { rejectPastedSpace } from '../../parsing/request-flags.js'
 
-/** Rejects what an unset variable leaves of `$APP/` or `shop/$APP/`, unless the command has `--all`. */
+/** Rejects what an unset variable leaves of `$APP/` or `shop/$APP/`, and a pasted space, unless the command has `--all`. */
 export function rejectUnsetLevel(
-  { name, flags }: ParsedCommand<{ readonly all: boolean }>,
+  command: ParsedCommand<{ readonly all: boolean }>,
   prefix: string,
 ): void {
+  const { name, flags } = command
+  rejectPastedSpace(command, prefix)
   const problem = widePrefixProblem(prefix, 'delete') ?? emptyLevelProblem(prefix)
   if (problem === undefined || flags.all) return
   throw configurationError(`${name}: ${problem}; check for an unset variable, or add --all`)

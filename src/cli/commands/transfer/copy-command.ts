@@ -74,7 +74,7 @@ export function runCopy(command: CopyCommand, process: CommandProcess): Promise<
     return 0
   }).catch((error: unknown) => {
     throw explainPairError(command, error, {
-      'needs-force': name === 'mv' ? advise('force-move') : advise('force-pruning-copy'),
+      'needs-force': name === 'mv' ? advise('force-move') : advise('force-copy'),
       'too-large': 'nothing was changed; select fewer keys at a time with --only',
       conflict: 'nothing was changed; run the command again',
     })

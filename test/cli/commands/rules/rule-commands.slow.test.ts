@@ -200,6 +200,8 @@ test('a doubtful prefix or file changes nothing', async () => {
     ['quota set __metastore/ --bytes 1MB', 1, 'invalid rule'],
     ['schema set shop// ~/s.json', 2, 'unset variable'],
     ['schema set shop: ~/s.json', 2, 'must end with "/"'],
+    ['schema set shop/\t ~/s.json', 2, 'ends with whitespace'],
+    ['quota set \tdata/ --bytes 1MB', 2, 'begins with whitespace'],
     ['schema set shop/ ~/missing.json', expect.any(Number), 'missing.json'],
   ] as const) {
     expect(await run(line), line).toEqual(failure(code, text))

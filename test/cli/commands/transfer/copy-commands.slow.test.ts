@@ -123,6 +123,15 @@ test.each(['mv a/ / --yes', 'cp a/ shop// --yes', 'import - --format env --prefi
   },
 )
 
+test.each(['cp', 'mv'])('%s names pasted whitespace, and keeps it if forced', async (name) => {
+  const { run, values } = await start({ 'a/x': '1' })
+  expect((await run(`${name} a/ b/\t --yes`)).err).toContain('ends with whitespace')
+  expect((await run(`${name} \ta/ b/ --yes`)).err).toContain('begins with whitespace')
+  expect(await values()).toEqual({ 'a/x': '1' })
+  await run(`${name} a/ b/\t --yes --force`)
+  expect(await values('b/')).toEqual({ '\tx': '1' })
+})
+
 test('a URL is an ordinary destination', async () => {
   const { run, values } = await start({ 'a/x': '1' })
   await run('mv a/ https://shop/ --yes')
@@ -133,7 +142,7 @@ test('a prune of most keys must be forced', async () => {
   const { run, values } = await start({ 'a/x': '1', ...numbered('b/', 6) })
   const { err } = await run('cp a b --prune --yes')
   expect(await values('b/')).toEqual(numbered('', 6))
-  await run(`cp a b --prune --yes ${remedyIn(err, 'force-pruning-copy').flag('--force')}`)
+  await run(`cp a b --prune --yes ${remedyIn(err, 'force-copy').flag('--force')}`)
   expect(await values('b/')).toEqual({ x: '1' })
 })
 
