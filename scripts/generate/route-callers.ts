@@ -31,7 +31,13 @@ const checkedByHandler: Readonly<Record<string, readonly string[]>> = {
     'Keys.Search',
     'Rules.GetSchema',
   ],
-  'Writers of the keys': ['KV.Put', 'KV.DeleteRange', 'Lock.Unlock', 'History.Rollback'],
+  'Writers of the keys': [
+    'KV.Put',
+    'KV.DeleteRange',
+    'Lock.Unlock',
+    'History.Rollback',
+    'Keys.Check',
+  ],
   'Users who may read and write the keys': [
     'Election.Campaign',
     'Election.Proclaim',

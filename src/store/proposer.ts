@@ -161,6 +161,22 @@ export class Proposer {
   }
 
   /**
+   * Takes a command through the rule gate, and drops it where it would be proposed.
+   * @throws the errors of {@link RuleGate.pass}
+   */
+  async rehearse(init: Partial<Command>, options: WriteOptions): Promise<void> {
+    const { state, node, ruleGate } = this.#parts
+    const { auth } = state.keyValues
+    await node.readIndex(options)
+    const caller = refreshed(options.caller)
+    auth.require(caller, 'user')
+    const { user, authRevision = auth.revision } = caller
+    const header = user === undefined ? undefined : CommandHeader.create({ user, authRevision })
+    const command = commandOf(init, caller.bypassesAuth ? trustedHeaderOf(caller) : header)
+    await ruleGate.pass({ ...this.#gated(command, options), submit: async () => {} })
+  }
+
+  /**
    * Rules out members before this release, with an entry that changes nothing else.
    * @throws MetastoreError `not-capable` while a member runs an earlier one
    */

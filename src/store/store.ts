@@ -25,6 +25,8 @@ import type {
   ChangesResponse,
   ChangeUserRequest,
   ChangeUserResponse,
+  CheckKeysRequest,
+  CheckKeysResponse,
   CheckUserNameResponse,
   CompactionRequest,
   CompactionResponse,
@@ -303,6 +305,11 @@ export interface StoreImports {
   limits(): ImportLimitsResponse
   /** @throws MetastoreError `not-capable`, and the errors of {@link Store.txn} */
   apply(request: ImportKeysRequest, options: CallerOptions): Promise<ImportKeysResponse>
+  /**
+   * Changes nothing, but waits for rate limits and schema checks as a write does.
+   * @throws MetastoreError `schema-violation`, `schema-check-failed`, `permission-denied`, and those of the limits
+   */
+  check(request: CheckKeysRequest, options: CallerOptions): Promise<CheckKeysResponse>
 }
 
 /**

@@ -223,6 +223,7 @@ const table: MethodTable = {
     Search: read('by-keys', ['metastore/keys/search']),
     Leased: read('by-keys', ['metastore/keys/leased']),
     Import: write('by-keys', ['metastore/keys/import']),
+    Check: read('by-keys', ['metastore/keys/check']),
     ImportLimits: read('users', ['metastore/keys/import-limits']),
   },
   'metastore.v1.Rules': {

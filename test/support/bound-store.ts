@@ -22,7 +22,7 @@ const storeMethods: Methods = {
   },
   cluster: optionsAt(1, 'addMember removeMember updateMember promoteMember'),
   history: optionsAt(1, 'list info resolve diff rollback'),
-  imports: { apply: 1 },
+  imports: { apply: 1, check: 1 },
   rules: optionsAt(1, 'list schema change'),
 }
 

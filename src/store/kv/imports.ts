@@ -1,5 +1,7 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import {
+  type CheckKeysRequest,
+  CheckKeysResponse,
   deleteOp,
   ImportKeysRequest,
   ImportKeysResponse,
@@ -44,14 +46,7 @@ export class Imports implements StoreImports {
 
   async apply(request: ImportKeysRequest, options: CallerOptions): Promise<ImportKeysResponse> {
     const { changes, guards } = request
-    if (changes.length === 0) throw new MetastoreError('key-not-provided')
-    const ranges = guards.filter(({ rangeEnd }) => rangeEnd.length > 0)
-    if (Math.max(changes.length, guards.length) > maxOperations || ranges.length > 1) {
-      throw new MetastoreError('too-many-operations')
-    }
-    if (ImportKeysRequest.encode(request).length > this.limits().maxBytes) {
-      throw new MetastoreError('request-too-large')
-    }
+    this.#requireWithinLimits(request)
     const txn = TxnRequest.create({
       compare: changes.map(({ key, modRevision }) => isAtRevision(key, modRevision)).concat(guards),
       success: changes.map(operationOf),
@@ -60,6 +55,27 @@ export class Imports implements StoreImports {
     const sized = { ...options, isSizeChecked: true, isUndo: request.isUndo }
     const { header, succeeded } = await this.#parts.proposer.propose<TxnResponse>({ txn }, sized)
     return ImportKeysResponse.create({ header, succeeded })
+  }
+
+  async check({ changes }: CheckKeysRequest, options: CallerOptions): Promise<CheckKeysResponse> {
+    const { headers, proposer } = this.#parts
+    this.#requireWithinLimits(ImportKeysRequest.create({ changes }))
+    const txn = TxnRequest.create({ success: changes.map(operationOf) })
+    checkTxn(txn, maxOperations)
+    await proposer.rehearse({ txn }, options)
+    return CheckKeysResponse.create({ header: headers.now() })
+  }
+
+  #requireWithinLimits(request: ImportKeysRequest): void {
+    const { changes, guards } = request
+    if (changes.length === 0) throw new MetastoreError('key-not-provided')
+    const ranges = guards.filter(({ rangeEnd }) => rangeEnd.length > 0)
+    if (Math.max(changes.length, guards.length) > maxOperations || ranges.length > 1) {
+      throw new MetastoreError('too-many-operations')
+    }
+    if (ImportKeysRequest.encode(request).length > this.limits().maxBytes) {
+      throw new MetastoreError('request-too-large')
+    }
   }
 }
 

@@ -8,6 +8,7 @@ import { DiffView, type KeyDiff } from '../diff/diff-view.js'
 import { ReasonField, useReason } from './reason.js'
 import { SkippedKeys } from './skipped-keys.js'
 import type { Previewed } from './use-preview.js'
+import { useViolation } from './use-violation.js'
 
 interface PlannedChanges {
   readonly changes: readonly KeyDiff[]
@@ -29,6 +30,8 @@ export interface PreviewFormProps<Preview> {
   /** Recorded if the user gives no reason. */
   readonly defaultReason?: string
   readonly needsConfirmation?: boolean
+  /** The keys are written with a lease, so they are not checked as settings. */
+  readonly isLeased?: boolean
   /** `writer` sends the reason. After a rejection, the form stays open with a new preview. */
   readonly apply: (preview: Preview, writer: Server) => Promise<void>
 }
@@ -42,7 +45,9 @@ export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormPr
   const [failure, setFailure] = useState<{ readonly of: unknown; readonly text: string }>()
   const reason = useReason(props.defaultReason)
   const changes = preview?.changes ?? []
-  const isReady = changes.length > 0 && !isRunning && !needsConfirmation
+  const violation = useViolation(props.isLeased ? undefined : preview?.changes)
+  const obstacle = error?.message ?? violation
+  const isReady = changes.length > 0 && !isRunning && !needsConfirmation && obstacle === undefined
   const run = async (previewed: Preview, button: HTMLElement) => {
     setFailure(undefined)
     setIsRunning(true)
@@ -61,7 +66,7 @@ export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormPr
   }
   const problems = [
     failure !== undefined && failure.of === request && failure.text,
-    error !== undefined && `${words.impossible}: ${error.message}.`,
+    obstacle !== undefined && `${words.impossible}: ${obstacle}.`,
   ].filter((text) => text !== false)
   return (
     <form class="preview" onSubmit={(event) => event.preventDefault()}>

@@ -32,6 +32,8 @@ export function RestoreDialog({ restore, onClose }: RestoreDialogProps) {
   const { tell } = useSurroundings()
   const previewed = usePreview(restore, loadPreview)
   const { preview } = previewed
+  const { lease } =
+    preview === undefined || preview.current.modRevision === '0' ? target : preview.current
   const apply = async ({ current }: RestorePreview, writer: Server) => {
     const written = await writeKey(writer, key, target.value, current, target.lease)
     onWritten()
@@ -49,6 +51,7 @@ export function RestoreDialog({ restore, onClose }: RestoreDialogProps) {
         summary={preview === undefined ? 'Comparing…' : describeRestore(preview)}
         warnings={[]}
         action={describeAction(preview?.changes ?? [])}
+        isLeased={lease !== '0'}
         apply={apply}
       />
     </Dialog>

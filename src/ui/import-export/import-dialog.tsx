@@ -7,6 +7,7 @@ import { useSettled, useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
 import { CheckField } from '../history/check-field.js'
 import { ReasonField, useReason } from '../history/reason.js'
+import { useViolation } from '../history/use-violation.js'
 import { FolderField, prefixOf } from './folder-field.js'
 import { describePreview, ImportPreview } from './import-preview.js'
 import { type ImportRequest, type Preview, previewImport, runImport } from './import-request.js'
@@ -51,13 +52,16 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
   )
   const { preview, summary, problem } = usePreview(request)
   const reason = useReason()
+  const violation = useViolation(preview?.changes)
   // After a failure, new fields start a new preview of what is left.
-  const { running, failure, start } = useImport(reason.server, () => setFields({ ...fields }))
+  const { running, failure, forgetFailure, start } = useImport(reason.server, () =>
+    setFields({ ...fields }),
+  )
   const count = preview?.changes.length ?? 0
   // Consent to an import in parts holds only for the preview that it was given for.
   const [consented, setConsented] = useState<Preview>()
   const isAllowed = !preview?.needsConsent || consented === preview
-  const isReady = count > 0 && running === undefined && isAllowed
+  const isReady = count > 0 && running === undefined && isAllowed && violation === undefined
   const waiting = request && problem === undefined ? 'Comparing…' : undefined
   const progress = running && `Importing… ${formatCount(running.applied)} of ${formatCount(count)}`
   return (
@@ -67,9 +71,12 @@ export function ImportDialog({ folder, onClose }: ImportDialogProps) {
           folder={folder}
           fields={fields}
           isDisabled={running !== undefined}
-          onChange={setFields}
+          onChange={(edited) => {
+            forgetFailure()
+            setFields(edited)
+          }}
         />
-        {[failure, problem].map(
+        {[failure, problem, violation && `Cannot import: ${violation}.`].map(
           (text) =>
             text !== undefined && (
               <p key={text} role="alert" class="failure">
@@ -243,5 +250,5 @@ function useImport(server: Server, onFailure: () => void) {
       onFailure()
     }
   }
-  return { running, failure, start }
+  return { running, failure, forgetFailure: () => setFailure(undefined), start }
 }

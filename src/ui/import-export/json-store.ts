@@ -86,6 +86,24 @@ export function transferStoreOf(server: Server, signal?: AbortSignal): TransferS
   }
 }
 
+/**
+ * Returns the server's reason if the changes would violate a schema. It leaves any other failure,
+ * such as a limit or an older member, for the write to report.
+ */
+export async function findViolation(
+  server: Server,
+  changes: readonly Pick<Change, 'key' | 'after'>[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    const written = changes.map(({ key, after }) => keyChangeOf({ key, before: undefined, after }))
+    await server.call('metastore/keys/check', { changes: written }, signal)
+    return undefined
+  } catch (error) {
+    return error instanceof CallError && error.violatesSchema ? error.message : undefined
+  }
+}
+
 /** Yields at least one page, all at one revision. The limits apply because callers keep them all. */
 async function* scanPrefix(
   server: Server,
@@ -173,6 +191,7 @@ function keyChangeOf({ key, before, after }: Change): object {
 function kindOf(error: unknown): FailureKind {
   if (!(error instanceof CallError)) return 'unknown'
   if (error.isForbidden) return 'denied'
+  if (error.violatesSchema) return 'rejected'
   // The status does not tell a request over a limit from other invalid ones.
   if (error.code === invalidArgument) return 'too-large'
   return rejectionCodes.has(error.code) ? 'rejected' : 'unknown'

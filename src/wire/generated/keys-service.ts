@@ -2,6 +2,8 @@
 import {
   ChangesRequest,
   ChangesResponse,
+  CheckKeysRequest,
+  CheckKeysResponse,
   ImportKeysRequest,
   ImportKeysResponse,
   ImportLimitsRequest,
@@ -58,6 +60,13 @@ export const importMethod = {
   response: ImportKeysResponse,
 } as const
 
+export const checkMethod = {
+  path: '/metastore.v1.Keys/Check',
+  kind: 'unary',
+  request: CheckKeysRequest,
+  response: CheckKeysResponse,
+} as const
+
 export const importLimitsMethod = {
   path: '/metastore.v1.Keys/ImportLimits',
   kind: 'unary',
@@ -72,5 +81,6 @@ export const KeysService = {
   search: searchMethod,
   leased: leasedMethod,
   import: importMethod,
+  check: checkMethod,
   importLimits: importLimitsMethod,
 } as const

@@ -115,6 +115,7 @@ const table: Record<string, Record<string, Sample>> = {
     // Leaves out the keys that the caller may not read.
     Leased: ['removed', {}],
     Import: ['writer', { changes: [{ key: base64('app/imported') }] }],
+    Check: ['writer', { changes: [{ key: base64('app/checked') }] }],
     ImportLimits: ['removed', {}],
   },
   'metastore.v1.Rules': {

@@ -35,6 +35,7 @@ export function keysRoutes(store: Store): Route[] {
       store.leased({ ...request, limit: limitOf(request) }, options),
     ),
     storeRoute(KeysService.import, (request, options) => store.imports.apply(request, options)),
+    storeRoute(KeysService.check, (request, options) => store.imports.check(request, options)),
     storeRoute(KeysService.importLimits, () => store.imports.limits()),
   ]
 }

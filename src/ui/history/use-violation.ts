@@ -1,0 +1,21 @@
+import { useEffect, useState } from 'preact/hooks'
+import { useSurroundings } from '../base/hooks.js'
+import type { KeyDiff } from '../diff/diff-view.js'
+import { findViolation } from '../import-export/json-store.js'
+
+type Changes = readonly Pick<KeyDiff, 'key' | 'after'>[]
+
+/** Returns why a schema would reject the previewed changes, once the server has said so. */
+export function useViolation(changes: Changes | undefined): string | undefined {
+  const { server } = useSurroundings()
+  const [found, setFound] = useState<{ readonly of: Changes; readonly text: string }>()
+  useEffect(() => {
+    if (changes === undefined || changes.length === 0) return undefined
+    const outdated = new AbortController()
+    findViolation(server, changes, outdated.signal).then((text) => {
+      if (text !== undefined && !outdated.signal.aborted) setFound({ of: changes, text })
+    })
+    return () => outdated.abort()
+  }, [changes])
+  return found?.of === changes ? found?.text : undefined
+}
