@@ -2,13 +2,19 @@ import { type Caller, program } from '../../base/caller.js'
 import { fromByteString, toByteString } from '../../base/encoding/bytes.js'
 import { MetastoreError } from '../../base/errors/errors.js'
 import { toHexId } from '../../base/ids.js'
-import { LeasedKeys, type LeasedRequest, LeasedResponse } from '../../wire/index.js'
+import { maskSecrets } from '../../domain/keys/secrets.js'
+import { LeasedKeys, type LeasedRequest, LeasedResponse, RangeRequest } from '../../wire/index.js'
 import type { StoreContext } from '../context.js'
 import { singleKey } from '../mvcc/index.js'
 import type { CallerOptions } from '../store.js'
 
 const maxKeysOfLease = 20
+const maxKeysOfNamedLease = 20_000
 const maxTextBytes = 1024
+/** Bounds the time that masking one value takes. */
+const maxSearchedValueBytes = 16 * 1024
+/** Reading this much of a value takes about as long as visiting a key. */
+const bytesPerSeen = 256
 /** Yield after scanning this many leases and keys, which takes a few milliseconds. */
 const seenPerTurn = 2000
 const allKeys = { start: '\0', end: undefined }
@@ -37,6 +43,20 @@ export async function readLeased(
   const queues = new Set<string>()
   let count = 0
   let seen = 0
+  const see = async (weight: number) => {
+    seen += weight
+    if (seen < seenPerTurn) return
+    seen = 0
+    await pause()
+  }
+  const matches = async (key: Buffer) => {
+    if (contains(key.toString(), text)) return true
+    const { keyValues } = await state.readsOf(caller).range(RangeRequest.create({ key }))
+    const value = keyValues[0]?.value
+    await see(1 + (value?.length ?? 0) / bytesPerSeen)
+    return value !== undefined && showsText(key, value, text)
+  }
+  const maxKeys = wanted === 0n ? maxKeysOfLease : maxKeysOfNamedLease
   await pause()
   for (const lease of state.keyValues.leases.ids()) {
     if (wanted !== 0n && lease !== wanted) continue
@@ -44,17 +64,15 @@ export async function readLeased(
     const isOmitted = withoutBrokers && isOfBroker(attached)
     const user = visibleUser(state, caller, lease)
     const visible = isOmitted ? undefined : visibleKeys(state, caller, attached, user)
-    const keys = visible && matchesFirst(lease, user, visible, text)
+    const keys =
+      visible && (isNamedBy(text, lease, user) ? visible : await matchesFirst(visible, matches))
     if (keys !== undefined && ++count > skip && leases.length < limit) {
       leases.push(
-        LeasedKeys.create({ lease, keys: keys.slice(0, maxKeysOfLease), count: keys.length, user }),
+        LeasedKeys.create({ lease, keys: keys.slice(0, maxKeys), count: keys.length, user }),
       )
     }
     for (const name of queuesOf(lease, keys ?? [])) if (queues.size <= limit) queues.add(name)
-    seen += 1 + attached.length
-    if (seen < seenPerTurn) continue
-    seen = 0
-    await pause()
+    await see(1 + attached.length)
   }
   return LeasedResponse.create({
     header: headers.now(),
@@ -90,20 +108,31 @@ function visibleKeys(
   return keys.length === 0 && user === '' ? undefined : keys
 }
 
-/** Returns undefined if neither the ID, the user nor a key contains `text`, which is in lower case. */
-function matchesFirst(
-  lease: bigint,
-  user: string,
-  keys: Buffer[],
-  text: string,
-): Buffer[] | undefined {
-  if (text === '' || toHexId(BigInt.asUintN(64, lease)).padStart(16, '0').includes(text))
-    return keys
-  if (user.toLowerCase().includes(text)) return keys
-  const { matching, others = [] } = Object.groupBy(keys, (key) =>
-    key.toString().toLowerCase().includes(text) ? 'matching' : 'others',
-  )
-  return matching?.concat(others)
+/** `text` is in lower case. */
+function contains(whole: string, text: string): boolean {
+  return whole.toLowerCase().includes(text)
+}
+
+function isNamedBy(text: string, lease: bigint, user: string): boolean {
+  return contains(user, text) || toHexId(BigInt.asUintN(64, lease)).padStart(16, '0').includes(text)
+}
+
+/** Skips secrets, because a match would reveal what the web UI masks. */
+function showsText(key: Buffer, bytes: Buffer, text: string): boolean {
+  if (bytes.length > maxSearchedValueBytes) return false
+  const value = bytes.toString()
+  return contains(value, text) && contains(maskSecrets(key.toString(), value) ?? value, text)
+}
+
+/** Returns undefined if no key matches. */
+async function matchesFirst(
+  keys: readonly Buffer[],
+  matches: (key: Buffer) => Promise<boolean>,
+): Promise<Buffer[] | undefined> {
+  const matching: Buffer[] = []
+  const others: Buffer[] = []
+  for (const key of keys) ((await matches(key)) ? matching : others).push(key)
+  return matching.length === 0 ? undefined : matching.concat(others)
 }
 
 /** Other keys under `__metastore/` that have a lease are user keys. */

@@ -1,8 +1,8 @@
-import { type Bytes, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
-import { formatCount } from '../base/format.js'
+import { type Bytes, excerpt, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import type { RangeResponse } from '../base/messages.js'
 import type { Server } from '../base/server.js'
+import { More, maxListedItems } from '../lists/more.js'
 import { DiffView, type KeyDiff } from './diff-view.js'
 
 const maxListedKeys = 100
@@ -28,12 +28,23 @@ export function DeletionPreview({ folder, revision, count }: DeletionPreviewProp
   if (error !== undefined) return <p class="failure">{`No preview: ${error.message}.`}</p>
   return (
     <div class="preview">
-      <DiffView label="Keys to delete" count={diffs?.length ?? 0} diffAt={(at) => diffs?.[at]} />
-      {diffs !== undefined && count > diffs.length && (
-        <p class="quiet">{`and ${formatCount(count - diffs.length)} more`}</p>
-      )}
+      <More
+        label="All keys to delete"
+        first={diffs ?? []}
+        count={diffs === undefined ? 0 : count}
+        loadAll={() => readNames(server, folder, revision)}
+        render={(key) => <span class="mono">{excerpt(key, 200)}</span>}
+      >
+        <DiffView label="Keys to delete" count={diffs?.length ?? 0} diffAt={(at) => diffs?.[at]} />
+      </More>
     </div>
   )
+}
+
+async function readNames(server: Server, folder: Bytes, revision: number): Promise<Bytes[]> {
+  const request = { ...prefixRange(folder), revision, limit: maxListedItems, keys_only: true }
+  const { kvs = [] } = await server.call<RangeResponse>('kv/range', request)
+  return kvs.map(({ key }) => fromBase64(key))
 }
 
 async function readFirst(server: Server, folder: Bytes, revision: number): Promise<KeyDiff[]> {

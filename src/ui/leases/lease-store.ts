@@ -1,6 +1,7 @@
 import { type Bytes, fromBase64, prefixRange } from '../base/bytes.js'
 import type { KeyValue, RangeResponse } from '../base/messages.js'
 import { CallError, type Server } from '../base/server.js'
+import { maxListedItems } from '../lists/more.js'
 
 export interface Lease {
   readonly id: string
@@ -18,8 +19,8 @@ export interface Lease {
 export interface Queue {
   readonly name: Bytes
   readonly places: readonly Place[]
-  /** The number of further keys. */
-  readonly others: number
+  /** Including those beyond `places`. */
+  readonly count: number
 }
 
 export interface Place {
@@ -32,6 +33,7 @@ export interface Place {
 /** Maximum leases and queues on a page; each costs one request. */
 export const pageSize = 50
 const maxPlaces = 10
+const maxKeys = 20
 
 export interface Leases {
   readonly leases: readonly Lease[]
@@ -56,7 +58,7 @@ export interface LeasedResponse {
 }
 
 export interface LeaseQuery {
-  /** Part of a key, a user name or a hexadecimal ID. */
+  /** Part of a key, a value, a user name or a hexadecimal ID. */
   readonly text: string
   /** Selects one lease. */
   readonly lease: string | undefined
@@ -70,7 +72,7 @@ export async function readLeases(server: Server, query: LeaseQuery): Promise<Lea
   const { leases: listed = [], queues: names = [] } = found
   const [read, queues] = await Promise.all([
     Promise.all(listed.map((lease) => readLease(server, lease))),
-    Promise.all(names.map((name) => readQueue(server, fromBase64(name)))),
+    Promise.all(names.map((name) => readQueue(server, fromBase64(name), maxPlaces))),
   ])
   const leases = read.filter((lease) => lease !== undefined)
   return {
@@ -93,24 +95,33 @@ async function readLease(server: Server, listed: LeasedKeys): Promise<Lease | un
     id,
     grantedSeconds: Number(response.grantedTTL ?? 0),
     remainingSeconds: seconds,
-    keys: keys.map(fromBase64),
+    keys: keys.slice(0, maxKeys).map(fromBase64),
     keyCount: Number(count),
     user,
   }
 }
 
+export async function readAllKeys(server: Server, lease: string): Promise<Bytes[]> {
+  const { leases = [] } = await server.call<LeasedResponse>('metastore/keys/leased', { lease })
+  return leases.flatMap(({ keys = [] }) => keys.map(fromBase64))
+}
+
+export async function readAllPlaces(server: Server, name: Bytes): Promise<readonly Place[]> {
+  return (await readQueue(server, name, maxListedItems))?.places ?? []
+}
+
 /** Returns undefined if the queue is empty or not fully readable. */
-async function readQueue(server: Server, name: Bytes): Promise<Queue | undefined> {
+async function readQueue(server: Server, name: Bytes, limit: number): Promise<Queue | undefined> {
   const request = {
     ...prefixRange(`${name}/`),
-    limit: maxPlaces,
+    limit,
     sort_target: 'CREATE',
     sort_order: 'ASCEND',
   }
   try {
     const { kvs = [], count = '0' } = await server.call<RangeResponse>('kv/range', request)
     if (kvs.length === 0) return undefined
-    return { name, places: kvs.map(placeOf), others: Number(count) - kvs.length }
+    return { name, places: kvs.map(placeOf), count: Number(count) }
   } catch (error) {
     if (error instanceof CallError && error.isForbidden) return undefined
     throw error
@@ -144,11 +155,15 @@ interface UsageResponse {
   readonly user_count?: string
 }
 
-/** Returns the users with the most leases, and the number of others. */
+/** Returns the users with the most leases, and the number of all. Without `limit`, the server chooses one. */
 export async function readLeaseUsage(
   server: Server,
-): Promise<{ readonly users: readonly UserLeases[]; readonly others: number }> {
-  const { users = [], user_count = '0' } = await server.call<UsageResponse>('metastore/top/leases')
+  limit?: number,
+): Promise<{ readonly users: readonly UserLeases[]; readonly count: number }> {
+  const { users = [], user_count = '0' } = await server.call<UsageResponse>(
+    'metastore/top/leases',
+    { limit },
+  )
   return {
     users: users.map(({ user = '', leases = '0', limit = '0', is_removed = false }) => ({
       user,
@@ -156,7 +171,7 @@ export async function readLeaseUsage(
       limit: Number(limit),
       isRemoved: is_removed,
     })),
-    others: Number(user_count) - users.length,
+    count: Number(user_count),
   }
 }
 

@@ -1,13 +1,21 @@
 import { useEffect, useState } from 'preact/hooks'
 import { formatSeconds } from '../../base/time/durations.js'
-import { shown } from '../base/bytes.js'
+import { type Bytes, shown } from '../base/bytes.js'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
 import { linkToKey } from '../base/route.js'
 import { usePolled } from '../base/use-polled.js'
+import { More } from '../lists/more.js'
 import { linkedLeaseId } from './lease-link.js'
-import { type Lease, type LeaseQuery, pageSize, readLeases, revokeLease } from './lease-store.js'
+import {
+  type Lease,
+  type LeaseQuery,
+  pageSize,
+  readAllKeys,
+  readLeases,
+  revokeLease,
+} from './lease-store.js'
 import { LeaseUsers } from './lease-users.js'
 import { Queues } from './queues.js'
 
@@ -29,7 +37,7 @@ export function LeasesPage({ linked }: { readonly linked: string | undefined }) 
             <Icon name="search" />
             <input
               type="search"
-              placeholder="Search by key, user or lease ID…"
+              placeholder="Search by key, value, user or ID…"
               aria-label="Search leases"
               spellcheck={false}
               autocapitalize="off"
@@ -150,19 +158,30 @@ function LeaseRow({ lease, onRevoked }: { readonly lease: Lease; onRevoked(): vo
         </button>
       )}
       {keys.length > 0 && (
-        <ul>
-          {keys.map((key) => (
-            <li key={key}>
-              <a class="mono" href={linkToKey(key)}>
-                {shown(key)}
-              </a>
-            </li>
-          ))}
-          {keyCount > keys.length && (
-            <li class="quiet">{`and ${formatCount(keyCount - keys.length)} more`}</li>
-          )}
-        </ul>
+        <div class="lease-keys">
+          <More
+            label={`Keys of lease ${formatId(id)}`}
+            first={keys}
+            count={keyCount}
+            loadAll={() => readAllKeys(server, id)}
+            render={linkOf}
+          >
+            <ul>
+              {keys.map((key) => (
+                <li key={key}>{linkOf(key)}</li>
+              ))}
+            </ul>
+          </More>
+        </div>
       )}
     </li>
+  )
+}
+
+function linkOf(key: Bytes) {
+  return (
+    <a class="mono" href={linkToKey(key)}>
+      {shown(key)}
+    </a>
   )
 }

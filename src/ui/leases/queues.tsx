@@ -1,9 +1,10 @@
 import { maskSecrets } from '../../domain/keys/secrets.js'
 import { excerpt, shown } from '../base/bytes.js'
-import { formatCount } from '../base/format.js'
+import { useSurroundings } from '../base/hooks.js'
 import { linkToKey } from '../base/route.js'
+import { More } from '../lists/more.js'
 import { LeaseLink } from './lease-link.js'
-import type { Leases, Place, Queue } from './lease-store.js'
+import { type Leases, type Place, type Queue, readAllPlaces } from './lease-store.js'
 
 const maxValueBytes = 200
 
@@ -53,20 +54,34 @@ function QueueCard({ title, note, queues }: QueueCardProps) {
 }
 
 function QueueRow({ queue }: { readonly queue: Queue }) {
-  const { name, places, others } = queue
+  const { server } = useSurroundings()
+  const { name, places, count } = queue
   const hasRoles = isLock(queue)
+  const label = `${hasRoles ? 'Queue for' : 'Keys of'} ${shown(name)}`
+  const render = (place: Place, index: number) => (
+    <>
+      {hasRoles && <Role isFirst={index === 0} />}
+      <PlaceLink place={place} />
+    </>
+  )
   return (
     <li>
       <strong class="mono">{shown(name)}</strong>
-      <ol aria-label={`${hasRoles ? 'Queue for' : 'Keys of'} ${shown(name)}`}>
-        {places.map((place, index) => (
-          <li key={place.key}>
-            {hasRoles && <Role isFirst={index === 0} />}
-            <PlaceLink place={place} />
-          </li>
-        ))}
-        {others > 0 && <li class="quiet">{`and ${formatCount(others)} more`}</li>}
-      </ol>
+      <div>
+        <More
+          label={label}
+          first={places}
+          count={count}
+          loadAll={() => readAllPlaces(server, name)}
+          render={render}
+        >
+          <ol aria-label={label}>
+            {places.map((place, index) => (
+              <li key={place.key}>{render(place, index)}</li>
+            ))}
+          </ol>
+        </More>
+      </div>
     </li>
   )
 }
