@@ -126,7 +126,7 @@ test('a restricted user sees the states of instances whose settings they can rea
     await row(page, name).getByText(text).waitFor()
   }
   const summary = page.getByRole('region', { name: 'Instances' })
-  await summary.getByText(`three rejected app/port: ${markup}`).waitFor()
+  await summary.getByText(`"three" (pid 1) rejected app/port: ${markup}`).waitFor()
   expect(await summary.getByRole('link').getAttribute('href')).toBe(`#/changes/${cause}`)
 
   await grant(store, 'a', 'mail/', 'mail0')
@@ -245,13 +245,19 @@ test('a rollout shows its stage, the time left and the cause of a halt', async (
   await record(tried, { name: 'halted', cause: 'failed', failure })
   await passTimeUntil(notice.getByRole('button', { name: `Undo revision ${bad}` }))
   expect(await summary.textContent()).toContain('works with the stable values')
-  expect(await notice.textContent()).toContain(`halted. a failed with the settings: ${markup}`)
+  expect(await notice.textContent()).toContain(
+    `halted. "a" (pid 1) failed with the settings: ${markup}`,
+  )
   expect(await page.locator('img, b').count()).toBe(0)
 
   await client.put(`${hostile}password`, 'new')
   await record(await read(), { name: 'halted', cause: 'failed', failure })
   await passTimeUntil(notice.getByText('Possibly bad changes'))
   expect(await notice.getByRole('button').count()).toBe(0)
+
+  await client.delete('live/a-1-0123abcd')
+  await page.goto(`${served.url}/#/keys/live/`)
+  await passTimeUntil(notice.getByText('"live/a-1-0123abcd", which is gone,'))
 })
 
 test('a halted rollout shows in the folder of the reports without any report', async () => {

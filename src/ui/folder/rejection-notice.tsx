@@ -1,14 +1,15 @@
 // Says what is rejected, and which change is at fault. All text in a report or a record is untrusted.
 
 import { escapeControls, excerpt, shellWord } from '../../base/encoding/quoting.js'
+import { nameOfGoneInstance, nameOfInstance } from '../../domain/problems/instance-names.js'
 import { type ChangeSummary, diagnose, type Rejected } from '../../settings/fleet/index.js'
 import { shown, textOf } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import { linkToRevision } from '../base/route.js'
+import { More } from '../lists/more.js'
 import { pastOf } from './live-survey.js'
 
-/** The folder of the reports lists all instances, and a revision's page all its keys. */
 const maxNames = 3
 
 export interface RejectionNoticeProps {
@@ -20,7 +21,7 @@ export interface RejectionNoticeProps {
 
 export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeProps) {
   const { server, mayEdit } = useSurroundings()
-  const { rejection, instances, siblings, halt, record, folder } = rejected
+  const { rejection, siblings, halt, record, folder } = rejected
   const { value: diagnosis, error } = useLoaded(
     () => diagnose({ ...rejected, folder: textOf(folder) ?? folder }, revision, pastOf(server)),
     [server],
@@ -30,12 +31,11 @@ export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeP
       siblings.map(({ report }) => report.running?.revision),
     ]),
   )
-  const hosts = instances.map(({ report }) => report.host)
   const { culprit, suspects = [], heldUp = [] } = diagnosis ?? {}
   return (
-    <p class="rejection" role="alert">
+    <div class="rejection" role="alert">
       {halt !== undefined && <strong>{'The rollout has halted. '}</strong>}
-      <bdi>{hosts.length > 0 ? listOf(hosts) : 'The trial'}</bdi>
+      <Names label="Instances that reject" names={rejectersOf(rejected)} />
       {halt === undefined ? ' rejected ' : ' failed with '}
       {rejection.key === undefined ? (
         'the settings'
@@ -67,8 +67,15 @@ export function RejectionNotice({ rejected, revision, onUndo }: RejectionNoticeP
           <bdi class="mono">{`metastore instances ${shellWord(shown(folder))} --retry`}</bdi>
         </>
       )}
-    </p>
+    </div>
   )
+}
+
+function rejectersOf({ instances, folder, halt, record }: Rejected): string[] {
+  if (instances.length > 0) return instances.map(nameOfInstance)
+  const stage = halt && record?.trial?.stage
+  const name = stage?.name === 'halted' ? stage.failure.instance : undefined
+  return [name === undefined ? 'The trial' : nameOfGoneInstance(shown(folder) + name)]
 }
 
 interface ChangesProps {
@@ -83,14 +90,29 @@ function Changes({ label, changes }: ChangesProps) {
       {at === 0 ? `${label}: ` : ', '}
       <a href={linkToRevision(revision)}>{`revision ${formatCount(revision)}`}</a>
       {' ('}
-      <bdi class="mono">{listOf([...keys, ...hidden].map((each) => excerpt(each)))}</bdi>)
+      <span class="mono">
+        <Names
+          label={`Keys of revision ${formatCount(revision)}`}
+          names={[...keys, ...hidden].map((each) => excerpt(each))}
+        />
+      </span>
+      )
     </span>
   ))
 }
 
-function listOf(names: readonly string[]): string {
-  const first = escapeControls(names.slice(0, maxNames).join(', '))
-  return names.length > maxNames
-    ? `${first} and ${formatCount(names.length - maxNames)} more`
-    : first
+function Names({ label, names }: { readonly label: string; readonly names: readonly string[] }) {
+  const first = names.slice(0, maxNames)
+  const render = (text: string) => <bdi>{escapeControls(text)}</bdi>
+  return (
+    <More
+      label={label}
+      first={first}
+      count={names.length}
+      loadAll={async () => names}
+      render={render}
+    >
+      {render(first.join(', '))}
+    </More>
+  )
 }

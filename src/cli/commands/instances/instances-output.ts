@@ -1,6 +1,7 @@
 // Formats the result of `metastore instances`. All text in a report is untrusted.
 
 import { escapeControls, excerpt, quote } from '../../../base/encoding/quoting.js'
+import { nameOfGoneInstance, nameOfInstance } from '../../../domain/problems/instance-names.js'
 import { advise } from '../../../domain/remedies/advise.js'
 import {
   type ChangeSummary,
@@ -133,7 +134,7 @@ function haltFailureOf({ halt, record }: Finding): Failure | undefined {
 function rejecterOf(finding: Finding): string {
   if (finding.instances.length > 0) return namesOf(finding.instances)
   const name = haltFailureOf(finding)?.instance
-  return name === undefined ? 'The rollout' : `${quote(finding.folder + name)}, which is gone,`
+  return name === undefined ? 'The rollout' : nameOfGoneInstance(finding.folder + name)
 }
 
 function candidatesOf({ diagnosis }: Finding): readonly ChangeSummary[] | undefined {
@@ -233,7 +234,9 @@ export function warningsOf(
     warnings.push(`skipped ${skipped.length} keys in all; --json lists them`)
   }
   for (const instance of disappeared) {
-    warnings.push(`${nameOf(instance)} disappeared during the wait, while ${instance.state}`)
+    warnings.push(
+      `${nameOfInstance(instance)} disappeared during the wait, while ${instance.state}`,
+    )
   }
   const unknown = instances.filter(({ state }) => state === 'unknown')
   if (unknown.length > 0) {
@@ -257,7 +260,7 @@ export function warningsOf(
   )
   if (rejecting) {
     warnings.push(
-      `other instances run with the settings that ${nameOf(rejecting)} rejects; check its log before you undo them`,
+      `other instances run with the settings that ${nameOfInstance(rejecting)} rejects; check its log before you undo them`,
     )
   }
   const lone = loneInstances(fleets.flatMap(({ members }) => members))
@@ -270,14 +273,10 @@ export function warningsOf(
 }
 
 export function namesOf(instances: readonly Instance[]): string {
-  return listOf(instances.map(nameOf))
+  return listOf(instances.map(nameOfInstance))
 }
 
 export function listOf(names: readonly string[]): string {
   const first = names.slice(0, maxNames).join(', ')
   return names.length > maxNames ? `${first} and ${names.length - maxNames} more` : first
-}
-
-function nameOf({ report }: { readonly report: Pick<Instance['report'], 'host' | 'pid'> }): string {
-  return `${quote(report.host)} (pid ${report.pid})`
 }
