@@ -25,8 +25,6 @@ import type {
   ChangesResponse,
   ChangeUserRequest,
   ChangeUserResponse,
-  CheckKeysRequest,
-  CheckKeysResponse,
   CheckUserNameResponse,
   CompactionRequest,
   CompactionResponse,
@@ -297,19 +295,13 @@ export interface StoreHistory {
   rollback(request: Partial<RollbackRequest>, options: CallerOptions): Promise<RollbackResponse>
 }
 
-/**
- * Writes that exceed the limits of a transaction.
- * @internal
- */
+/** @internal Writes that exceed the limits of a transaction. */
 export interface StoreImports {
   limits(): ImportLimitsResponse
   /** @throws MetastoreError `not-capable`, and the errors of {@link Store.txn} */
   apply(request: ImportKeysRequest, options: CallerOptions): Promise<ImportKeysResponse>
-  /**
-   * Changes nothing, but waits for rate limits and schema checks as a write does.
-   * @throws MetastoreError `schema-violation`, `schema-check-failed`, `permission-denied`, and those of the limits
-   */
-  check(request: CheckKeysRequest, options: CallerOptions): Promise<CheckKeysResponse>
+  /** Changes nothing, but waits for rate limits and fails for a schema as {@link apply} does. */
+  check(request: Pick<ImportKeysRequest, 'changes'>, options: CallerOptions): Promise<void>
 }
 
 /**

@@ -187,6 +187,7 @@ const portable = [
   'src/domain/problems/archive-summary.ts',
   'src/domain/problems/backup-encryption.ts',
   'src/base/encoding/byte-units.ts',
+  'src/domain/problems/instance-names.ts',
   'src/domain/problems/kinds.ts',
   ...listFiles('src/domain/remedies', () => true),
   ...listFiles('src/domain/problems/kinds', () => true),

@@ -1,7 +1,6 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import {
   type CheckKeysRequest,
-  CheckKeysResponse,
   deleteOp,
   ImportKeysRequest,
   ImportKeysResponse,
@@ -57,13 +56,11 @@ export class Imports implements StoreImports {
     return ImportKeysResponse.create({ header, succeeded })
   }
 
-  async check({ changes }: CheckKeysRequest, options: CallerOptions): Promise<CheckKeysResponse> {
-    const { headers, proposer } = this.#parts
+  async check({ changes }: CheckKeysRequest, options: CallerOptions): Promise<void> {
     this.#requireWithinLimits(ImportKeysRequest.create({ changes }))
     const txn = TxnRequest.create({ success: changes.map(operationOf) })
     checkTxn(txn, maxOperations)
-    await proposer.rehearse({ txn }, options)
-    return CheckKeysResponse.create({ header: headers.now() })
+    await this.#parts.proposer.rehearse({ txn }, options)
   }
 
   #requireWithinLimits(request: ImportKeysRequest): void {

@@ -3,6 +3,7 @@ import type { Route } from '../../../net/rpc/method.js'
 import type { CallerOptions, Store } from '../../../store/store.js'
 import { KeysService } from '../../../wire/generated/services.js'
 import {
+  CheckKeysResponse,
   KeyEntry,
   type KeyValue,
   type ListKeysRequest,
@@ -35,7 +36,10 @@ export function keysRoutes(store: Store): Route[] {
       store.leased({ ...request, limit: limitOf(request) }, options),
     ),
     storeRoute(KeysService.import, (request, options) => store.imports.apply(request, options)),
-    storeRoute(KeysService.check, (request, options) => store.imports.check(request, options)),
+    storeRoute(KeysService.check, async (request, options) => {
+      await store.imports.check(request, options)
+      return CheckKeysResponse.create({ header: store.header() })
+    }),
     storeRoute(KeysService.importLimits, () => store.imports.limits()),
   ]
 }
