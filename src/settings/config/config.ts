@@ -162,6 +162,7 @@ export class Config<Value> extends LiveEmitter<ConfigChange<Value>> implements A
       },
       standIn: async () => rolling?.follower.standIn(),
       reporter,
+      isRolling: rolling !== undefined,
       awaitsVerdict: true,
       onCurrent: (snapshot, live) => {
         reporter?.accept(snapshot)

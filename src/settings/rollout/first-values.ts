@@ -4,6 +4,7 @@ import { quote, shellWord } from '../../base/encoding/quoting.js'
 import { advise } from '../../domain/remedies/advise.js'
 import { isRunning } from '../fleet/rollout-record.js'
 import { lastPutOf } from '../source/change-revision.js'
+import { hasSameContents } from '../source/prefix-snapshot.js'
 import { type Choice, choiceOf, compareStored, type RecordView } from './versions.js'
 
 /** What an instance knows of its fleet's record. */
@@ -59,7 +60,11 @@ function mayBeAdmitted<Values>(view: RecordView<Values>, start: Start<Values>): 
 }
 
 function stableOf<Values>(view: RecordView<Values>, start: Start<Values>): StartDecision<Values> {
-  const choice = choiceOf(view.stable) ?? start.cached
+  const { cached } = start
+  const tried = view.trial?.snapshot
+  // A process that does not roll may have created the cache during the trial.
+  const isUntried = cached && tried && hasSameContents(cached.snapshot, tried)
+  const choice = choiceOf(view.stable) ?? (isUntried ? undefined : cached)
   if (choice !== undefined) return { kind: 'start', choice }
   const subject = `the stable values, of revision ${lastPutOf(view.record.stable.state)},`
   if (view.stable.kind === 'lost') {

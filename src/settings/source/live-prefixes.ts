@@ -49,6 +49,8 @@ export interface LivePrefixesOptions {
   /** Rejects the deletion of the last key, for a consumer that has no defaults to return to. */
   readonly keepsLastKeys?: boolean | undefined
   readonly cacheFile?: string | CacheStorage | undefined
+  /** The cache is for a fleet's stable keys, even if a process that does not roll shares the file. */
+  readonly isRolling?: boolean | undefined
   /** An accepted snapshot is cached only through {@link LivePrefixes.works} or `undecided`. */
   readonly awaitsVerdict?: boolean | undefined
   /** Sets `changedAt` in the snapshots, which costs each load a further read. A reporter implies it. */
@@ -106,10 +108,10 @@ export class LivePrefixes {
   readonly #started = Promise.withResolvers<void>()
 
   private constructor(options: LivePrefixesOptions) {
-    const { cacheFile, prefixes, onError } = options
+    const { cacheFile, prefixes, onError, isRolling } = options
     this.#options = options
     const storage = typeof cacheFile === 'string' ? cacheFileAt(cacheFile) : cacheFile
-    this.#cache = storage && new SnapshotCache(storage, prefixes, onError)
+    this.#cache = storage && new SnapshotCache(storage, prefixes, onError, isRolling)
     this.#provisional = this.#cache && new ProvisionalCache(this.#cache, options.clock)
     this.#cached = this.#cache?.read().then((snapshot) => {
       this.#lastGood = snapshot

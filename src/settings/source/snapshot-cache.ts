@@ -26,6 +26,11 @@ interface CachedData extends CachedKeys {
   readonly prefixes: readonly string[]
   /** The stable keys, in a file whose other keys were still on trial. */
   readonly earlier?: (CachedKeys & { readonly format: number }) | undefined
+  /**
+   * A fleet's stable keys, or true if those are the file's own keys. A process that does not roll
+   * caches untried keys, so it passes the stable ones on. Releases before 0.12.0 ignore this field.
+   */
+  readonly stable?: CachedKeys | true | undefined
 }
 
 /** Where a cache keeps its text. */
@@ -58,14 +63,22 @@ export class SnapshotCache {
   readonly #storage: CacheStorage
   readonly #prefixes: readonly string[]
   readonly #onError: (error: Error) => void
+  readonly #isRolling: boolean
   #pending: PrefixSnapshot | undefined
   #writing: Promise<void> | undefined
   #hasFailed = false
 
-  constructor(storage: CacheStorage, prefixes: readonly Buffer[], onError: (error: Error) => void) {
+  /** @param isRolling says that the process reads and saves a fleet's stable keys */
+  constructor(
+    storage: CacheStorage,
+    prefixes: readonly Buffer[],
+    onError: (error: Error) => void,
+    isRolling = false,
+  ) {
     this.#storage = storage
     this.#prefixes = prefixes.map((prefix) => prefix.toString('latin1'))
     this.#onError = onError
+    this.#isRolling = isRolling
   }
 
   /** Whether the last write failed. */
@@ -75,8 +88,8 @@ export class SnapshotCache {
 
   async read(): Promise<PrefixSnapshot | undefined> {
     try {
-      const text = await this.#storage.read()
-      return text === undefined ? undefined : decode(text, this.#prefixes)
+      const data = await this.#readData()
+      return data && decodeKeys((this.#isRolling ? stableKeysOf(data) : undefined) ?? keysOf(data))
     } catch (error) {
       this.reportIgnored(error)
       return undefined
@@ -97,11 +110,21 @@ export class SnapshotCache {
     await this.#writing
   }
 
+  async #readData(): Promise<CachedData | undefined> {
+    const text = await this.#storage.read()
+    return text === undefined ? undefined : decode(text, this.#prefixes)
+  }
+
   async #writePending(): Promise<void> {
     for (let snapshot = this.#pending; snapshot !== undefined; snapshot = this.#pending) {
       this.#pending = undefined
       try {
-        await this.#storage.write(encode(snapshot, this.#prefixes))
+        // A file that cannot be read has nothing to pass on, and was reported at the start.
+        const stable =
+          this.#isRolling || stableKeysOf(await this.#readData().catch(() => undefined))
+        await this.#storage.write(
+          encode({ prefixes: this.#prefixes, ...encodeKeys(snapshot), stable }),
+        )
         this.#hasFailed = false
       } catch (error) {
         if (!this.#hasFailed) this.#report('cannot write', error)
@@ -135,8 +158,7 @@ async function readCacheText(path: string): Promise<string | undefined> {
   }
 }
 
-function encode(snapshot: PrefixSnapshot, prefixes: readonly string[]): string {
-  const data: CachedData = { prefixes, ...encodeKeys(snapshot) }
+function encode(data: CachedData): string {
   const text = JSON.stringify(data)
   return `{"format":1,"sha256":"${digestOf(text)}","data":${text}}\n`
 }
@@ -160,7 +182,7 @@ function encodeKeys({ revision, layers }: PrefixSnapshot): CachedKeys {
   }
 }
 
-function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
+function decode(text: string, prefixes: readonly string[]): CachedData {
   let file: { format?: unknown; sha256?: unknown; data?: CachedData } | null = null
   try {
     file = JSON.parse(text)
@@ -175,7 +197,17 @@ function decode(text: string, prefixes: readonly string[]): PrefixSnapshot {
   if (JSON.stringify(data.prefixes) !== JSON.stringify(prefixes)) {
     throw new Error(`it belongs to another prefix (${quote(data.prefixes.join(', '))})`)
   }
-  return decodeKeys(data.earlier?.format === earlierFormat ? data.earlier : data)
+  return data
+}
+
+function keysOf(data: CachedData): CachedKeys {
+  return data.earlier?.format === earlierFormat ? data.earlier : data
+}
+
+function stableKeysOf(data: CachedData | undefined): CachedKeys | undefined {
+  if (data?.stable !== true) return data?.stable
+  const { prefixes, stable, ...keys } = data
+  return keys
 }
 
 function decodeKeys(data: CachedKeys): PrefixSnapshot {

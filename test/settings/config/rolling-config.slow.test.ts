@@ -261,6 +261,34 @@ test('with expand, a rotated secret has a trial, and a return restores the old o
   expect(text + (await storedText(fleet))).not.toContain(bad)
 })
 
+describe('a cache that a process without rolling shares', () => {
+  const plain = { rolling: undefined, report: undefined }
+
+  test('gives each its own values in an outage', async () => {
+    const fleet = await Services.start({ listen: ifBad(fail) })
+    const [service] = fleet.all
+    await fleet.put('pool', bad)
+    expect((await fleet.wait()).exitCode).toBe(1)
+    await service.restart(plain)
+    await fleet.put('pool', 20)
+    await fleet.clock.advance(1000)
+    fleet.server.goDown(60_000)
+    expect((await service.restart(plain)).config.value).toEqual({ pool: 20 })
+    expect((await service.restart()).config.value).toEqual({ pool: 10 })
+  })
+
+  test('does not supply a halted change in place of compacted stable values', async () => {
+    const fleet = await Services.start({ listen: ifBad(fail) })
+    const [service] = fleet.all
+    const revision = await fleet.put('pool', bad)
+    expect((await fleet.wait()).exitCode).toBe(1)
+    await fleet.clock.complete(fleet.server.store.compact({ revision }, asProgram))
+    service.cacheText = undefined
+    await service.restart(plain)
+    await expect(service.restart()).rejects.toThrow('are compacted and not cached')
+  })
+})
+
 describe('a crash', () => {
   test.for([0, 50_000])('after %i ms halts the change the second time', async (ms) => {
     const fleet = await Services.start()

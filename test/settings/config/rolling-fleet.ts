@@ -36,7 +36,7 @@ export class Service {
     readonly host: string,
   ) {}
 
-  async start(): Promise<this> {
+  async start(overrides: FleetOptions = {}): Promise<this> {
     const { clock, server } = this.fleet
     const { size, isCached = true, schema, listen, ...options } = this.fleet.options
     const pid = ++this.fleet.processes
@@ -52,7 +52,7 @@ export class Service {
       warn: (message) => this.errors.push(message),
     })
     const onError = (error: Error) => this.errors.push(error.message)
-    const all = { report, rolling: true, onError, ...options }
+    const all = { report, rolling: true, onError, ...options, ...overrides }
     this.config = await clock.complete(this.node.config(connection, ['app/'], all, schema))
     this.seen.push(this.config.value.pool)
     this.config.on('change', ({ value }) => {
@@ -68,9 +68,9 @@ export class Service {
     this.life.connection.close()
   }
 
-  restart(): Promise<this> {
+  restart(overrides?: FleetOptions): Promise<this> {
     this.exit()
-    return this.start()
+    return this.start(overrides)
   }
 
   /** As a handler of SIGTERM does. */

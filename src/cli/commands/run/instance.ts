@@ -106,9 +106,7 @@ export class Instance {
     const { clock, identity, cache, spawn, probe, stderr } = this.#host
     const report = (message: string) => printProblem(stderr, message)
     const warn = (message: string) => report(`warning: ${message}`)
-    const onError = (error: unknown): void => {
-      report(`${this.#started ? 'keeping the current environment: ' : ''}${messageOf(error)}`)
-    }
+    const onError = (error: unknown) => report(this.#describe(error))
     const schemas = this.#schemasOn(calls)
     const { environmentOf, sourceOf, fallbackOf } = environmentsOf(this.#settings, schemas, warn)
     let live: LivePrefixes | undefined
@@ -176,6 +174,7 @@ export class Instance {
         cacheFile: cache,
         signal,
         reporter,
+        isRolling: follower !== undefined,
         awaitsVerdict: true,
         prepare: schemas && ((session) => schemas.refresh(session)),
         accept: (snapshot) => {
@@ -213,6 +212,10 @@ export class Instance {
     } finally {
       await Promise.all([live?.close(), follower?.close() ?? reporter?.close(departure)])
     }
+  }
+
+  #describe(error: unknown): string {
+    return `${this.#started ? 'keeping the current environment: ' : ''}${messageOf(error)}`
   }
 
   #schemasOn(server: Rpc): ExpandingSchemas | undefined {
