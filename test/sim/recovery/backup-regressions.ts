@@ -89,4 +89,9 @@ export const backupRegressions = [
     steps:
       '3 backup auto loopback topics clocks: kill b, blackout, lose-all, recover c time, revert-appends c 17',
   },
+  {
+    fault: "the oracle blames a neighbour's snapshots for the timeline that an old disk begins",
+    seed: 9000099,
+    steps: '1 backup auto topics: revert-appends a 19, stranger 89',
+  },
 ]

@@ -148,9 +148,13 @@ export class Backup {
     for (const record of this.restored.records) this.#loaded.add(record)
   }
 
-  /** @param mended are damaged files that it shows as they were */
-  reader(mended: readonly string[] = []): Target {
+  /**
+   * @param mended are damaged files that it shows as they were
+   * @param hidden are files that it leaves out
+   */
+  reader(mended: readonly string[] = [], hidden: Iterable<string> = []): Target {
     const objects = new Map(this.#bucket.objects)
+    for (const name of hidden) objects.delete(name)
     for (const name of mended) objects.set(name, this.#intact.get(objects.get(name)))
     const random = seededRandom(1)
     const files = new SimulatedDisk(instantClock, random)

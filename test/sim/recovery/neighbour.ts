@@ -2,6 +2,8 @@
 
 import { clusterFlags, SimulatedMachine } from '../world/machine.js'
 import { SimulatedNetwork } from '../world/network.js'
+import { writtenRange } from './backup.js'
+import { restoreFrom } from './backup-restore.js'
 import { isHealthy } from './moved-backup.js'
 import { loopbackHostOf, type Site } from './site.js'
 import type { Stage } from './step.js'
@@ -59,14 +61,14 @@ interface Neighbour {
 async function visit({ site, oracle }: Stage, members: Neighbour[]): Promise<string | undefined> {
   const { backup, cluster } = site
   const uploads = new Set<string>()
-  let hasWritten = false
+  let hasOverwritten = false
   const { onChangeRequest } = cluster.bucket
   cluster.bucket.onChangeRequest = (host, change, name) => {
     if (host !== 'neighbour') return
-    hasWritten = true
     if (!cluster.bucket.objects.has(name)) uploads.add(name)
-    else if (change === 'delete' && !uploads.has(name))
-      oracle.report(rule, "a cluster deletes another's file", name)
+    if (uploads.has(name)) return
+    hasOverwritten = true
+    if (change === 'delete') oracle.report(rule, "a cluster deletes another's file", name)
   }
   const machines = launch(site, members)
   await site.wait(
@@ -88,7 +90,10 @@ async function visit({ site, oracle }: Stage, members: Neighbour[]): Promise<str
   cluster.bucket.onChangeRequest = onChangeRequest
   await backup.audit()
   // Production keeps writing, and what it does to its own backup is for the other rules.
-  if (hasWritten && (backup.held.length === 0 || backup.held.includes(ownKey)))
+  const restoresWithoutUploads = async () =>
+    (await restoreFrom(backup.reader([], uploads), writtenRange)).keys.length > 0
+  const isSpoiled = backup.held.length === 0 && (hasOverwritten || (await restoresWithoutUploads()))
+  if (isSpoiled || backup.held.includes(ownKey))
     oracle.report(rule, "a cluster takes over another's backup", `${backup.restored.error ?? ''}`)
   return store ? undefined : (failure ?? 'it waits')
 }
