@@ -1,4 +1,4 @@
-import { endNotice, replayArchive, withTemporaryWorkspace } from '../../../archive/replay/index.js'
+import { endNotice, replayKeys, withTemporaryWorkspace } from '../../../archive/replay/index.js'
 import type { PointInTime } from '../../../base/time/point-in-time.js'
 import type { RangeStore } from '../../../client/stored-entries.js'
 import { RangeRequest, RangeResponse, ResponseHeader } from '../../../wire/index.js'
@@ -18,7 +18,7 @@ export function withArchivedKeys<T>(
     withTemporaryDirectory(process, (directory) =>
       withTemporaryWorkspace(directory, async (workspace) => {
         const { signal } = archive
-        const { state, revision, plan } = await replayArchive({
+        const { state, revision, plan } = await replayKeys({
           ...archive,
           workspace,
           point: archivePointOf(point),

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { readCatalogue, snapshotName, writeCurrent } from '../../../../src/archive/format/index.js'
 import { openTarget } from '../../../../src/archive/target/index.js'
@@ -177,6 +177,26 @@ test('exports compacted configuration in any format', async () => {
   expect((await run('export app/ --from URL --at 3 --format toml --typed')).out).toBe('port = 3\n')
   const written = await run(`export app/ --from URL --at 2 --format env --output ${url}.env`)
   expect([written.code, await readFile(`${url}.env`, 'utf8')]).toEqual([0, 'PORT=2\n'])
+})
+
+test('exports a revision from before the oldest snapshot, if that has its history', async () => {
+  const { run, url, segments, bases } = await start()
+  const manifests = (await readdir(join(url, 'continuous'))).filter((name) =>
+    name.endsWith(`${basename(bases[0])}.base`),
+  )
+  const expired = [bases[0], ...manifests.map((name) => join(url, 'continuous', name))]
+  for (const path of [...expired, ...segments.slice(2, 6)]) await rm(path)
+  const exportAt = (point: number) => run(`export app/port --format raw --from URL --at ${point}`)
+  expect(await exportAt(4)).toEqual({ code: 0, out: '4', err: '' })
+  expect(JSON.parse((await run('export app/ --from URL --at 4')).out)).toMatchObject({
+    revision: 4,
+    entries: [{ key: 'app/port', value: '4' }],
+  })
+  expect(await exportAt(3)).toEqual({
+    code: 1,
+    out: '',
+    err: expect.stringContaining('the first point that can be restored is revision 5'),
+  })
 })
 
 test("exports a past time after the archive's end with a notice, unless there is a gap", async () => {
