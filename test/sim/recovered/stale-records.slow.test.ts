@@ -35,6 +35,21 @@ test('a topic is named if none of its records fit, although manifests do', async
   expect(await warningsOfRestore(site)).toMatch(/older than the keys.*: orders \(by 3\d s\)$/)
 })
 
+test('records that were never confirmed count as old as the start of their backup', async () => {
+  const site = await open()
+  const { bucket } = site.cluster
+  // The next run's manifest lists the empty partition.
+  await site.cluster.stop('a')
+  await site.cluster.start('a')
+  await site.cluster.advance(3000)
+  await site.append('lost')
+  await writeKeys(site, 30)
+  site.killAll()
+  for (const name of [...bucket.objects.keys()])
+    if (/-records-.*\.seg$|\.records$/.test(name)) bucket.objects.delete(name)
+  expect(await warningsOfRestore(site)).toMatch(/older than the keys.*: orders \(by [34]\d s\)$/)
+})
+
 test('only the topic with a partition that could not be read is named', async () => {
   const site = await open('abc')
   const quiet = { name: 'quiet', partitions: 1, replicationFactor: 3 }

@@ -68,7 +68,7 @@ export interface RecordsPlan extends SavedCopies {
   readonly damagedSegments: readonly MetastoreError[]
   /** The partitions that are only as recent as their snapshot. */
   readonly ofSnapshot: ReadonlySet<bigint>
-  /** The time up to which each partition is known to have its records. */
+  /** The time up to which each partition is known to have its records, or else when its chain began. */
   readonly currentMs: ReadonlyMap<bigint, number>
   /** The partitions that may have records from after the moment, because of a wrong clock. */
   readonly uncertain: readonly bigint[]
@@ -107,7 +107,9 @@ export async function planRecords(query: RecordsQuery): Promise<RecordsPlan> {
     for (const [id, { lineage }] of open) {
       // A chain that never caught up may have less than the one that it was to replace.
       for (const copy of chains.copiesOf(id)) {
-        const currentMs = Math.max(copy.currentMs ?? 0, copy.hasBase ? baseMs : 0)
+        const currentMs = copy.hasBase
+          ? Math.max(copy.currentMs ?? 0, baseMs)
+          : (copy.currentMs ?? copy.sinceMs ?? 0)
         if (copy.meter.span.endOffset > (chosen.get(id)?.meter.span.endOffset ?? -1))
           chosen.set(id, { ...copy, history, currentMs })
         if (copy.isComplete && !copy.isLate && open.delete(id)) break
