@@ -92,6 +92,7 @@ export const backupRegressions = [
   {
     fault: "the oracle blames a neighbour's snapshots for the timeline that an old disk begins",
     seed: 9000099,
-    steps: '1 backup auto topics: revert-appends a 19, stranger 89',
+    steps:
+      '1 backup auto topics: lose-idle, kill a, wipe a, prepare a local, start a, replicas 34, recover a cluster, blackout, revert-appends a 10, recover a any, reassign a, revert-appends a 19, stranger 89',
   },
 ]
