@@ -57,7 +57,7 @@ export const clusterSettings = {
   }),
   'discovery-srv': discoverySetting(
     '<domain>',
-    'Domain whose SRV records list the initial members, instead of --initial-cluster',
+    'Domain whose SRV records list the initial members, instead of --initial-cluster: "_etcd-server-ssl._tcp.<domain>", or "_etcd-server._tcp.<domain>" without TLS. Publish all names first, because a target that does not resolve is skipped. Without --peer-trusted-ca-file, peer certificates must also be valid for the domain',
   ),
   'discovery-srv-name': discoverySetting('<suffix>', 'Suffix of the SRV service name'),
   discovery: discoverySetting('<url>', discoveryServiceNote),

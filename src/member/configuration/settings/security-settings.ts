@@ -111,7 +111,7 @@ export const securitySettings = {
   'login-issuer': security.setting({
     placeholder: '<fields>',
     description:
-      'Accept tokens of this issuer as passwords: "issuer=<iss>,audience=<aud>,jwks-url=<url>" with optional ca-file, or jwks-file in place of jwks-url; repeatable',
+      'Accept tokens of this issuer as passwords: "issuer=<iss>,audience=<aud>,jwks-url=<url>" in which issuer comes first and no value has a comma. The URL serves a JSON Web Key Set of RSA (2,048 to 8,192 bits), EC or Ed25519 keys, over https or on loopback, without redirects. Add "ca-file=<path>" for a private CA, or use "jwks-file=<path>" in place of the URL. For several issuers, repeat the flag, join them with commas in the variable, or use a list in the configuration file or the settings of an embedded server',
     defaultText: '',
     defaultNote: 'none',
     isList: true,
@@ -122,7 +122,7 @@ export const securitySettings = {
   'auth-token': security.setting({
     placeholder: '<kind>',
     description:
-      'Auth token type: "simple", or "jwt,sign-method=RS256,priv-key=<path>" with optional pub-key and ttl',
+      'Auth token type: "simple", or "jwt,sign-method=RS256,priv-key=<path>" with optional pub-key and ttl (5m by default). The method is EdDSA, or RS, PS, ES or HS with 256, 384 or 512. HS takes a shared secret, and the others a PEM key. With only pub-key, a member verifies tokens but issues none',
     defaultText: 'simple',
     schema: authToken(),
     mayBeSecret: true,
