@@ -57,7 +57,7 @@ export const resultJsonFlag = flag('--json', 'Print the result as JSON')
 export const namesFlag = withChoices(
   flag(
     '--names <style>',
-    'Naming of variables and properties: keep (case unchanged), spring or dotnet (lists become one setting per element)',
+    'Naming of variables and properties: keep (case unchanged), spring or dotnet (lists become one setting per element). In variables, spring drops _ except from a name such as SERVER_PORT',
   ),
   ['keep', 'spring', 'dotnet'],
 )
@@ -98,7 +98,10 @@ export function connectionFlags<Prefix extends '' | 'from-' | 'to-'>(
     flag(`--${prefix}key <path>`, 'Private key (PEM) of the client certificate'),
     flag(`--${prefix}user <name:password>`, 'Credentials, if authentication is enabled'),
     flag(`--${prefix}password <password>`, `Password, if --${prefix}user has only a name`),
-    flag(`--${prefix}password-file <path>`, 'File with the password or token, read at each login'),
+    flag(
+      `--${prefix}password-file <path>`,
+      `File of at most 64 KiB with the password or token, read at each login (a pipe only once). A final line ending is ignored, and --${prefix}user is only a name`,
+    ),
   ]
   for (const option of flags) option.helpGroup(heading)
   return flags
@@ -108,9 +111,12 @@ const connectionHeading = 'Connection (also read from variables such as ETCDCTL_
 
 /** The flags of every command that connects to one cluster. */
 export const clientFlags = [
-  repeatable(flag('--endpoints <urls>', 'Cluster endpoints (default: 127.0.0.1:2379)')).helpGroup(
-    connectionHeading,
-  ),
+  repeatable(
+    flag(
+      '--endpoints <urls>',
+      'Cluster endpoints (default: 127.0.0.1:2379). If repeated, the last wins, but a command that only reads can fall back to the others',
+    ),
+  ).helpGroup(connectionHeading),
   ...connectionFlags(connectionHeading, ''),
   ...[
     flag('--dial-timeout <duration>', 'Time to reach a server for the first time'),

@@ -14,7 +14,17 @@ export const runDefinition = {
   summary: 'Run a program with keys as environment variables',
   details:
     'Example: metastore run --prefix web/ -- python3 app.py, in which web/db/host is DB_HOST. ' +
-    "Keys override inherited variables. Uses no shell, forwards signals, and exits with the program's code.",
+    "Keys override inherited variables. Uses no shell, forwards signals, and exits with the program's code." +
+    '\n\nWithout a cache file, an outage or unusable keys at the start give exit code 1, unless ' +
+    'rolling finds the stable values in the history. A restart follows 500ms after the last ' +
+    'change.' +
+    '\n\nA --ready probe may take 30s, and the next follows after 250ms, or 5s once the start has ' +
+    'failed. A ready program is probed only during a trial, or while it has a halted change. ' +
+    'If the shell has never been able to run the probe (exit code 126 or 127), no change is ' +
+    'blamed, and with rolling, run exits.' +
+    '\n\nIn the foreground of a terminal, run leaves SIGINT, SIGQUIT and SIGWINCH to the terminal. ' +
+    'To kill run with SIGKILL, signal its process group. A daemon that has detached is left ' +
+    'running, unless run is PID 1. On Windows, the whole process tree is killed at once.',
   operands: [['<program...>', 'Program and its arguments, after --', 'not-empty']],
   flags: [
     repeatable(
@@ -42,7 +52,7 @@ export const runDefinition = {
     ),
     flag(
       '--bake-time <duration>',
-      'With rolling, time that the first instance, and then the whole fleet, must stay healthy with a change (default: 1m)',
+      'With rolling, time that the first instance, and then the whole fleet, must stay healthy with a change; a single instance bakes only once (default: 1m)',
     ),
     flag(
       '--job',

@@ -30,7 +30,9 @@ const init = {
   details:
     'Example: metastore init a=10.0.0.1 b=10.0.0.2 c=10.0.0.3. Writes a folder to copy to each ' +
     "member's machine, and admin/ with the CA keys and a certificate for root. Clients use PORT " +
-    '(default: 2379), peers the next port, and health checks and metrics the one after that.',
+    '(default: 2379), peers the next port, and health checks and metrics the one after that.' +
+    '\n\nA member listens on HOST if that is an IP address or localhost, and otherwise on all ' +
+    'addresses.',
   operands: [['<members...>', 'Members as NAME=HOST or NAME=HOST:PORT']],
   flags: [
     flag(
@@ -57,7 +59,12 @@ const cert = {
       name: 'member',
       summary: 'Write the folder for a new or replacement member',
       operands: [['<member>', 'Member as NAME=HOST or NAME=HOST:PORT']],
-      details: "It gets the settings of the members' folders, and fails if those differ.",
+      details:
+        "It gets the settings of the members' folders, and fails if those differ." +
+        '\n\nNames, addresses, initial-* and settings for a single start are not copied. It also ' +
+        'updates initial-cluster in the other folders. If the cluster has not started yet, the ' +
+        'new member joins after "member add", or adds itself after 5s if the cluster has never ' +
+        'removed a member or been restored.',
       flags: [
         flag('--like <folder>', "Take the settings from this member's folder alone, such as b.old"),
         sanFlag,
@@ -89,7 +96,8 @@ const cert = {
     {
       name: 'renew',
       summary: 'Renew certificates, keeping their keys and names',
-      details: 'Only .crt files change. A running member uses a new file without a restart.',
+      details:
+        "Only .crt files change. A running member uses a new file without a restart. In a CA's last two years, the CA is extended too.",
       operands: [['[paths...]', 'Folders or .crt files (default: every folder)', 'not-empty']],
       flags: sharedFlags,
     },

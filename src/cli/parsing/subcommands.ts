@@ -203,7 +203,18 @@ const instances = {
   details:
     'Lists the instances that report under a prefix as current, behind or rejecting, shows the stable ' +
     'revision and the trial of each rolling fleet, and prints the command that undoes a rejected ' +
-    'change. Only --retry, --promote and --undo-on-reject write.',
+    'change. Only --retry, --promote and --undo-on-reject write.' +
+    '\n\n--wait waits for the last write before it began. Later changes do not fail it, unless ' +
+    'they replace its values before their trial, or share that trial and halt it. It outlasts ' +
+    'a paused trial, and an instance that vanishes holds it until another replaces it. It ' +
+    'must be able to read one prefix of each report, and sees only trials and rejections in ' +
+    'the others.' +
+    '\n\n--promote fails if a prefix has lost all its keys. A user who cannot read every prefix ' +
+    'promotes the newest reported values, and so cannot promote values that wait behind a ' +
+    'running trial.' +
+    '\n\nAn instance that exits after a rejection stays listed for 30s, or until the settings ' +
+    'change or a later instance is current. One that cannot write its report continues, but ' +
+    'with rolling takes no change.',
   operands: [['<prefix>', 'Prefix that the instances report under', 'not-empty']],
   flags: [
     flag(
@@ -220,7 +231,10 @@ const instances = {
       '--promote',
       'First make the stored values stable without a trial; needs the same access as --retry',
     ),
-    flag('--check', 'Exit with code 1 while a trial is halted'),
+    flag(
+      '--check',
+      'Exit with code 1 while a trial of the stored values is halted, or if the prefix has neither reports nor rollout state. Passes although a schema rejects the settings',
+    ),
     resultJsonFlag,
     ...clientFlags,
   ],
@@ -232,7 +246,9 @@ const status = {
   details:
     'Exits with code 1 if the cluster is unhealthy: a member is unreachable, has no leader or may ' +
     'not vote yet, members disagree on the leader, an alarm is active, or the cluster started ' +
-    'empty although its backup has data. With --check, any problem causes exit code 1.',
+    'empty although its backup has data. With --check, any problem causes exit code 1.' +
+    '\n\nReaches the members at their advertised client URLs, and one endpoint must be a voter. ' +
+    'Needs no role, and no quorum except to log in with a password.',
   flags: [
     flag('--check', 'Also show versions and certificates, and exit with code 1 on any problem'),
     flag('--json', 'Print the status as JSON'),
@@ -246,7 +262,13 @@ const top = {
   details:
     'Covers the whole cluster, and its clients over the last minute. Refreshes in a terminal until ' +
     'interrupted, and otherwise prints once. Authentication requires the root role. An owner gets the ' +
-    'sizes and quotas inside an owned prefix, without the clients.',
+    'sizes and quotas inside an owned prefix, without the clients.' +
+    '\n\nKEYS and SIZE count current data, and VERSIONS and HISTORY what a compaction would remove. ' +
+    'WRITES and WRITTEN are the number and size of successful writes. "top a/b/" omits requests ' +
+    'that read all of a/.' +
+    '\n\nA client is identified by its user, or else by its certificate name, connection or host. ' +
+    'A range counts under the prefix that contains all of it, and a transaction under its ' +
+    'first operation. A transaction is a write only if the branch that ran has one.',
   operands: [['[prefix]', 'Show only keys and activity under this prefix, such as /registry/']],
   flags: [
     withChoices(

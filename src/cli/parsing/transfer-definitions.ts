@@ -25,7 +25,14 @@ export const transferCommands = [
     details:
       'Reads one revision. json and yaml list every key, with binary data as base64. The other ' +
       'formats are ordinary configuration files, whose names are the keys without the prefix. ' +
-      'They can merge several prefixes, of which later ones win.',
+      'They can merge several prefixes, of which later ones win.' +
+      '\n\nWith --output, the exit code is 1 unless the file is current and reloaded. A replacement ' +
+      'keeps symbolic links, but not hard links. After a failed reload, an empty ' +
+      '.NAME.reload-due beside the file tells the next export to reload. If the cluster loses ' +
+      'all keys, --watch keeps the file until a key is written. --check and --reload do not get ' +
+      'the ETCDCTL_ variables that hold credentials.' +
+      '\n\nWith --from, --at takes any revision in the history of the oldest snapshot or later, but ' +
+      'only a time after that snapshot.',
     operands: [['<prefix...>', 'Folder, or with json, yaml and raw one key']],
     flags: [
       ignoredPrefixFlag,
@@ -76,14 +83,32 @@ export const transferCommands = [
       'Also reads the output of etcdctl get -w json and consul kv export. ' +
       'Nested names are joined with "/". The whole ' +
       'file is checked first, and unchanged keys are not rewritten. The changes go in one ' +
-      'revision. If they do not fit, only an import that just adds keys continues in parts.',
+      'revision. If they do not fit, only an import that just adds keys continues in parts.' +
+      '\n\nPrints the first 100 changes, with secrets masked, and the command that undoes them.' +
+      '\n\nAn edit is a write by anything but an import. ' +
+      '--keep-edits fails if an edit changed a key, or added one that --prune would delete, ' +
+      'even after a compaction. An edit that deleted a key of the file counts until it is ' +
+      'compacted. After --undo-on-reject, it fails only if the file repeats that whole change, ' +
+      'or if the undo restored an edit. An edit during the import fails it too, and any parts ' +
+      'already written stay. A key last written before every member ran 0.12.0 may have been ' +
+      'imported, so it is replaced and marked with "?". The flag needs 0.12.0 on every member, ' +
+      "and does not work with etcd. The web UI's imports count as imports, as does any write " +
+      'with the gRPC metadata "metastore-kind: import".' +
+      '\n\n--wait waits for the keys that the import changed, or for the whole file if it changed ' +
+      'none. It counts only the instances that follow the prefix. If others report but none ' +
+      'follows it, nothing is imported. If none reports, the import is written and the wait ' +
+      'times out. The wait also fails if the values are halted, even when the import changed ' +
+      'nothing, or if someone undoes it. A dry run neither waits nor checks --expect.',
     operands: [['<file>', 'File name, or - for standard input', 'not-empty']],
     flags: [
       flag('--prefix <text>', "Folder for the file's keys; replaces the prefix of an export"),
       allFlag,
       dryRunFlag,
       flag('--prune', 'Delete the keys under the prefix that the file lacks'),
-      flag('--force', 'Prune even if that deletes more than half of the keys, and more than five'),
+      flag(
+        '--force',
+        'Prune even if that deletes more than half of the keys, and more than five, as a truncated file would',
+      ),
       flag(
         '--typed [boolean]',
         'Store every value as JSON, or with =false as plain text without its type (default: quote only the strings that look like JSON)',
