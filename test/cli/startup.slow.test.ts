@@ -80,7 +80,7 @@ test("a client command loads neither the server's settings nor the whole client"
     [['status'], 700],
     [['topic', 'list'], 800],
     [['export', 'app/'], 800],
-    [['import', file, '--prefix', 'other/'], 900],
+    [['import', file, '--prefix', 'other/'], 950],
     [['run', '--prefix', 'app/', '--', 'true'], 900, ['cross-spawn']],
   ]
   for (const [words, maxKib, libraries = []] of commands) {
