@@ -28,8 +28,6 @@ type Outcome =
 
 export type CheckOutcome = Outcome & { readonly cpuMs: number }
 
-/** `schemaCheckMs` is CPU time, so that a busy machine does not reject valid writes. This is not. */
-const maxElapsedMs = 3 * schemaCheckMs
 const pollMs = 20
 /**
  * V8's own limit is kept out of reach, and the heap is polled instead. A large allocation at that
@@ -81,8 +79,8 @@ export class CheckThread {
   }
 
   /**
-   * Stops the thread if the check exceeds its heap, or its time, which does not include loading the
-   * script, or once `mustYield` returns true for its CPU time.
+   * Stops the thread if the check exceeds its heap, or its CPU time, which does not include loading
+   * the script, or once `mustYield` returns true for its CPU time.
    */
   async check(
     request: WorkerRequest,
@@ -121,7 +119,6 @@ export class CheckThread {
     mustYield: (cpuMs: number) => boolean,
     settled: CancelSignal,
   ): Promise<void> {
-    const deadlineMs = this.#clock.nowMs() + maxElapsedMs
     for (;;) {
       await pause(this.#clock, pollMs, settled)
       if (settled.aborted) return
@@ -133,10 +130,8 @@ export class CheckThread {
       if (settled.aborted) return
       this.#cpuMs = cpu === undefined ? this.#cpuMs + pollMs : millisecondsOf(cpu)
       if ((heap?.used_heap_size ?? 0) > this.#limitBytes) return this.#fail({ kind: 'heap-full' })
-      if (this.#cpuMs >= schemaCheckMs || this.#clock.nowMs() >= deadlineMs) {
-        this.#cpuMs = schemaCheckMs
-        return this.#fail({ kind: 'too-slow' })
-      }
+      // Elapsed time would blame the schema for a busy or paused machine. A check never blocks.
+      if (this.#cpuMs >= schemaCheckMs) return this.#fail({ kind: 'too-slow' })
       if (mustYield(this.#cpuMs)) return this.#fail({ kind: 'displaced' })
     }
   }

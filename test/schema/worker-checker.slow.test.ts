@@ -75,8 +75,8 @@ test('a recheck leaves a thread that is busy for 100 ms', async () => {
   expect(await Promise.race([blocker, recheck])).toBeUndefined()
 })
 
-test('a slow pattern fails after 6 s at most, and holds one thread even if its callers leave', async () => {
-  const { clock, check, untilTimers } = start()
+test('a slow pattern holds one thread even if its callers leave', async () => {
+  const { check, untilTimers } = start()
   const [first, waiting] = [new CancelSource(), new CancelSource()]
   const abandoned = [check(slow('p/'), { signal: first }), check(slow('p/'), { signal: waiting })]
   await untilTimers(1)
@@ -85,8 +85,14 @@ test('a slow pattern fails after 6 s at most, and holds one thread even if its c
   expect(await Promise.all(abandoned)).toEqual(['left', 'left'])
   const next = check(slow('p/'))
   expect(await check(quick('other/'))).toBe(1)
+  expect(await Promise.race([next, 'waiting'])).toBe('waiting')
+})
+
+test('a slow pattern fails after 2 s of CPU time', async () => {
+  const { clock, check } = start()
+  const outcome = check(slow('p/'))
   await expect
-    .poll(() => clock.advance(6000).then(() => Promise.race([next, undefined])))
+    .poll(() => clock.advance(20).then(() => Promise.race([outcome, undefined])))
     .toMatchObject({
       code: 'schema-check-failed',
       message: `cannot check "p/" against its schema: the check took more than 2 s, including compiling the schema; split a large schema across smaller prefixes, or simplify slow patterns`,
@@ -94,11 +100,11 @@ test('a slow pattern fails after 6 s at most, and holds one thread even if its c
   expect(await check(quick('p/'))).toBe(1)
 })
 
-test('a thread that got little CPU time in 2 s may continue', async () => {
+test('a thread that got little CPU time in a minute may continue', async () => {
   const { clock, check, untilTimers } = start()
   const outcome = check(slow('p/'))
   await untilTimers(1)
-  await clock.advance(2000)
+  await clock.advance(60_000)
   await untilTimers(1)
   expect(await Promise.race([outcome, 'running'])).toBe('running')
 })
