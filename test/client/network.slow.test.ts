@@ -130,6 +130,19 @@ describe('a network client', () => {
     ])
   })
 
+  test('names each endpoint once if none can be reached', async () => {
+    const addresses = (await Promise.all([freePort(), freePort(), freePort()])).map(
+      (port) => `127.0.0.1:${port}`,
+    )
+    await using client = connect(addresses, { dialTimeoutMs: 200 })
+    const errors = await Promise.all(
+      [client.get('key'), take(client.watch('key'), 1)].map((call) => call.catch((error) => error)),
+    )
+    for (const { message } of errors) {
+      expect(message.match(/(?<=cannot reach )[\d.]+:\d+/g).sort()).toEqual(addresses.sort())
+    }
+  })
+
   test('skips an unresponsive server', async () => {
     const sockets = new Set<Socket>()
     const silent = createServer((socket) => sockets.add(socket))

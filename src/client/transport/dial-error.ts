@@ -5,13 +5,18 @@ import type { ConnectionFailure, ServerAddress } from './server-connection.js'
 
 const localHosts: readonly string[] = ['localhost', '127.0.0.1', '0.0.0.0', '::1']
 
+export function describeFailure(address: ServerAddress, { reason }: ConnectionFailure): string {
+  return `cannot reach ${address.path ?? endpointOf(address)}: ${reason}`
+}
+
 /** A failed attempt to connect to one server. */
 export class DialError extends MetastoreError {
   readonly #address: ServerAddress
   readonly #failure: ConnectionFailure
 
-  constructor(address: ServerAddress, failure: ConnectionFailure) {
-    super('unreachable', `cannot reach ${address.path ?? endpointOf(address)}: ${failure.reason}`)
+  /** @param earlier Why the other endpoints failed, so that the message does not blame just one. */
+  constructor(address: ServerAddress, failure: ConnectionFailure, earlier: Iterable<string>) {
+    super('unreachable', [...earlier, describeFailure(address, failure)].join('; '))
     this.#address = address
     this.#failure = failure
   }

@@ -1,6 +1,6 @@
 import { MetastoreError } from '../../base/errors/errors.js'
 import type { Clock, Timer } from '../../base/time/clock.js'
-import { DialError } from './dial-error.js'
+import { DialError, describeFailure } from './dial-error.js'
 import type { Grpc } from './load-grpc.js'
 import { type Lookup, NameLookup, systemLookup } from './name-lookup.js'
 import {
@@ -48,6 +48,8 @@ export class Dialer {
   readonly #listener: DialerListener
   readonly #endpoints: readonly Endpoint[]
   readonly #connections = new Set<ServerConnection>()
+  /** The latest failure of each endpoint since a connection was last established, oldest first. */
+  readonly #failures = new Map<Endpoint, string>()
   /** Modulo the endpoint count, the index of the next one to try. */
   #next = 0
   #pingIntervalMs = firstPingIntervalMs
@@ -103,7 +105,9 @@ export class Dialer {
       const fail = (failure: ConnectionFailure): void => {
         if (this.#settle !== settle) return
         this.#abandonTimer = this.#clock.schedule(abandonAfterMs, () => this.#dropAttempts())
-        settle(new DialError(address, failure))
+        this.#failures.delete(endpoint)
+        settle(new DialError(address, failure, this.#failures.values()))
+        this.#failures.set(endpoint, describeFailure(address, failure))
       }
       const timer = this.#clock.schedule(waitMs, () =>
         fail({ reason: name.isWaiting ? 'name lookup timed out' : 'connection timed out' }),
@@ -137,6 +141,7 @@ export class Dialer {
       onConnected: () => {
         attempts.delete(connection)
         this.#dropAttempts()
+        this.#failures.clear()
         this.#connections.add(connection)
         this.#next = this.#endpoints.indexOf(endpoint) + 1
         listener.onConnected(connection)
