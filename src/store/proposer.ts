@@ -55,7 +55,7 @@ export interface ProposerParts extends ProposalCheckParts {
   readonly reads: CostParts['reads']
   /** Owned by the proposer. */
   readonly applyTurns: ApplyTurns
-  readonly ruleGate: Pick<RuleGate, 'appliesTo' | 'hasPaced' | 'pass' | 'approve'>
+  readonly ruleGate: Pick<RuleGate, 'appliesTo' | 'hasPaced' | 'pass' | 'approve' | 'rehearse'>
   readonly stamps: Stamps
   /** Maximum size of an encoded write. etcd's default is 1.5 MiB. */
   readonly maxRequestBytes: number
@@ -161,7 +161,7 @@ export class Proposer {
   }
 
   /**
-   * Takes a command through the rule gate, and drops it where it would be proposed.
+   * Checks a command against the schemas that the caller may read, and does not propose it.
    * @throws the errors of {@link RuleGate.pass}
    */
   async rehearse(init: Partial<Command>, options: WriteOptions): Promise<void> {
@@ -173,7 +173,7 @@ export class Proposer {
     const { user, authRevision = auth.revision } = caller
     const header = user === undefined ? undefined : CommandHeader.create({ user, authRevision })
     const command = commandOf(init, caller.bypassesAuth ? trustedHeaderOf(caller) : header)
-    await ruleGate.pass({ ...this.#gated(command, options), submit: async () => {} })
+    await ruleGate.rehearse(this.#gated(command, { ...options, caller }))
   }
 
   /**

@@ -57,8 +57,8 @@ interface Judgement {
 }
 
 interface Validation {
-  /** Prefixes whose schemas are left for later. */
-  readonly skipped?: readonly ByteString[]
+  /** Selects the schemas to check, by their prefix. Default: all. */
+  readonly includes?: (prefix: ByteString) => boolean
   readonly passed?: WritePlan | undefined
 }
 
@@ -149,6 +149,15 @@ export class RuleGate {
   }
 
   /**
+   * Validates a write without submitting it. That leaves no trace, so unlike a write it is judged only
+   * by the schemas whose whole prefix the caller may read. It pays the rates and queues like a write.
+   * @throws as {@link pass}
+   */
+  rehearse(write: GatedWrite<unknown>): Promise<void> {
+    return abortable(this.#rehearse(write), write.options.signal, writeCanceledError)
+  }
+
+  /**
    * Submits a new schema if the stored settings match it. If a write comes first, the members hold
    * back further ones for the next attempt.
    * @throws MetastoreError `invalid-rule`, and as {@link pass}
@@ -232,6 +241,21 @@ export class RuleGate {
     }
   }
 
+  async #rehearse(write: GatedWrite<unknown>): Promise<void> {
+    const { command, options, sizeBytes } = write
+    await this.#authorize(write)
+    const prefixes = this.#schemasOf(command)
+      .map(({ prefix }) => prefix)
+      .filter((prefix) => this.#mayRead(options, prefix))
+    if (prefixes.length === 0) return
+    await this.#takeTokens(write, false)
+    await estimateCost(this.#parts, command, options)
+    await this.#lanes.run(prefixes, { ...options, sizeBytes }, async (holdAll) => {
+      await holdAll()
+      await this.#validate(write, { includes: (prefix) => prefixes.includes(prefix) })
+    })
+  }
+
   /** Writes that need not wait take the same steps, so they stay in order. */
   async #passQueues<Response>(write: GatedWrite<Response>): Promise<Response> {
     const { command, options } = write
@@ -313,8 +337,8 @@ export class RuleGate {
     const queued = { ...options, sizeBytes, keys }
     const attempt: Race<Response>['attempt'] = async (holdAll) => {
       // A slow inner schema must not hold up the other writes under an outer one.
-      const passed =
-        enclosing.length === 0 ? undefined : await this.#validate(write, { skipped: enclosing })
+      const includes = (prefix: ByteString) => !enclosing.includes(prefix)
+      const passed = enclosing.length === 0 ? undefined : await this.#validate(write, { includes })
       await holdAll()
       const plan = await this.#validate(write, { passed })
       const approval = { revision: plan.revision, digest: plan.digest, memberId }
@@ -332,7 +356,7 @@ export class RuleGate {
   /** Returns the plan of a write that leaves valid settings. */
   async #validate(
     write: GatedWrite<unknown>,
-    { skipped = [], passed }: Validation,
+    { includes = () => true, passed }: Validation,
   ): Promise<WritePlan> {
     const { state, reads } = this.#parts
     const { command, options } = write
@@ -340,7 +364,7 @@ export class RuleGate {
       reads.scan((share) => {
         // Permissions and rules may have changed during the wait.
         this.#admit(command)
-        const rules = this.#schemasOf(command).filter(({ prefix }) => !skipped.includes(prefix))
+        const rules = this.#schemasOf(command).filter(({ prefix }) => includes(prefix))
         return state.keyValues.compare(
           (...read) => this.#checks.plan(read, { readsAll, passed }),
           { command, rules },
@@ -402,13 +426,14 @@ export class RuleGate {
 
   #requireValid({ prefix, verdict, isStored }: Judgement, options: WriteOptions): void {
     if (verdict.count === 0) return
-    const { state } = this.#parts
-    const mayRead = (key: ByteString | undefined) =>
-      state.keyValues.auth.mayRead(
-        options.caller,
-        key === undefined ? { start: prefix, end: prefixEnd(prefix) } : singleKey(key),
-      )
+    const mayRead = (key: ByteString | undefined) => this.#mayRead(options, prefix, key)
     throw violationError({ prefix, verdict, isStored, mayRead })
+  }
+
+  /** Whether the caller may read `key` or, without one, the whole prefix. */
+  #mayRead({ caller }: WriteOptions, prefix: ByteString, key?: ByteString): boolean {
+    const keys = key === undefined ? { start: prefix, end: prefixEnd(prefix) } : singleKey(key)
+    return this.#parts.state.keyValues.auth.mayRead(caller, keys)
   }
 
   #rulesOf(command: Command): readonly Rule[] {
