@@ -209,7 +209,7 @@ const portable = [
   'src/domain/keys/topic-names.ts',
   'src/domain/keys/reserved-prefix.ts',
   'src/domain/rules/rule-limits.ts',
-  'src/domain/rules/spaced-name.ts',
+  'src/domain/rules/outer-space.ts',
   'src/base/encoding/byte-string.ts',
   'src/base/encoding/text-decoding.ts',
   'src/base/import-mark.ts',

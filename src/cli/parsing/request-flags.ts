@@ -8,12 +8,8 @@ import { requireReason } from '../../base/reason.js'
 import { type Bound, type Period, parseBound, periodFault } from '../../base/time/period.js'
 import { type PointInTime, parsePointInTime } from '../../base/time/point-in-time.js'
 import { type RemoteStore, revisionOf as resolve } from '../../client/index.js'
-import {
-  folderOf,
-  type PrefixUse,
-  spaceProblem,
-  widePrefixProblem,
-} from '../../transfer/keys/prefix-rule.js'
+import { spaceProblem } from '../../domain/rules/outer-space.js'
+import { folderOf, type PrefixUse, widePrefixProblem } from '../../transfer/keys/prefix-rule.js'
 import type { ParsedCommand } from './command-definition.js'
 
 /** A command that declares the named flag, with a value. */
@@ -53,7 +49,7 @@ export function rejectPastedSpace(
   { name, flags }: ParsedCommand<{ readonly all: boolean }>,
   prefix: string,
 ): void {
-  const space = flags.all ? undefined : spaceProblem(prefix)
+  const space = flags.all ? undefined : spaceProblem('prefix', prefix)
   if (space) throw configurationError(`${name}: ${space}; remove it, or add --all to keep it`)
 }
 

@@ -1,7 +1,7 @@
 // Which keys a prefix selects in the commands, methods and dialogs that treat it as settings.
 
 import { type ByteString, decodeUtf8 } from '../../base/encoding/byte-string.js'
-import { quote } from '../../base/encoding/quoting.js'
+import { spaceProblem } from '../../domain/rules/outer-space.js'
 
 /** `web` means `web/`, so that it does not take in `website/`. Other separators are kept. */
 export function folderOf(prefix: string): string {
@@ -31,16 +31,9 @@ export function emptyLevelProblem(prefix: string): string | undefined {
   return /(?<!:)\/\//.test(prefix) ? 'the prefix has an empty level, "//"' : undefined
 }
 
-/** Returns a problem if the prefix looks as if it was pasted with a space. */
-export function spaceProblem(prefix: string): string | undefined {
-  if (prefix === prefix.trim()) return undefined
-  const side = prefix === prefix.trimStart() ? 'ends' : 'begins'
-  return `the prefix ${quote(prefix)} ${side} with whitespace`
-}
-
 /** {@link spaceProblem} for a prefix that is already encoded. */
 export function spaceProblemOfBytes(prefix: ByteString): string | undefined {
-  return spaceProblem(decodeUtf8(prefix) ?? '')
+  return spaceProblem('prefix', decodeUtf8(prefix) ?? '')
 }
 
 /** One key, or all keys that start with `name`. */

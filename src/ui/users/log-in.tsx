@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { spacedNameProblem } from '../../domain/rules/spaced-name.js'
+import { spaceProblem } from '../../domain/rules/outer-space.js'
 import { useLoaded, useSurroundings } from '../base/hooks.js'
 import type { Session } from '../use-session.js'
 
@@ -27,7 +27,7 @@ export function LogIn({ expiredUser, logIn, onDone, onCancel }: LogInProps) {
     try {
       if (await logIn(name, password)) onDone()
     } catch (error) {
-      setProblem([(error as Error).message, spacedNameProblem(name)].filter(Boolean).join('; '))
+      setProblem([(error as Error).message, spaceProblem('name', name)].filter(Boolean).join('; '))
     }
   }
   return (

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { spaceProblem } from '../../transfer/keys/prefix-rule.js'
+import { spaceProblem } from '../../domain/rules/outer-space.js'
 import { bytesOf, fromBase64, prefixRange, toBase64 } from '../base/bytes.js'
 import type { Question } from '../base/confirmation.js'
 import { Dialog } from '../base/dialog.js'
@@ -86,7 +86,7 @@ function grantQuestion(role: string, typed: string): Question | undefined {
       action: 'Grant all keys',
     }
   }
-  const space = spaceProblem(typed)
+  const space = spaceProblem('prefix', typed)
   if (space === undefined) return undefined
   return {
     title: 'Keep the whitespace?',

@@ -1,6 +1,6 @@
 import { useRef, useState } from 'preact/hooks'
 import { shellWord } from '../../base/encoding/quoting.js'
-import { spacedNameProblem } from '../../domain/rules/spaced-name.js'
+import { spaceProblem } from '../../domain/rules/outer-space.js'
 import { type Bytes, shown } from '../base/bytes.js'
 import type { Question } from '../base/confirmation.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
@@ -263,7 +263,7 @@ export function NewDialog({ kind, onMade, onClose }: NewDialogProps) {
   const make = async () => {
     const request = kind === 'user' ? { name, password } : { name }
     const question = async (server: Server) => {
-      const space = spacedNameProblem(name)
+      const space = spaceProblem('name', name)
       if (space !== undefined) throw new Error(`${space}; remove it`)
       return kind === 'user' ? reuseQuestion(server, name) : undefined
     }

@@ -3,7 +3,7 @@
 import { prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
-import { spaceProblem } from '../../../transfer/keys/prefix-rule.js'
+import { spaceProblem } from '../../../domain/rules/outer-space.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { dataField } from '../../output/key-output.js'
 import { openPrefixError } from '../shared/prefix-guards.js'
@@ -31,7 +31,7 @@ export function checkPrefixes(
   flags: AccessFlags & { own: readonly string[]; force: boolean; all: boolean },
 ): void {
   for (const prefix of flags.force ? [] : [...flags.own, ...flags.read, ...flags.write]) {
-    const space = spaceProblem(prefix)
+    const space = spaceProblem('prefix', prefix)
     if (space) throw configurationError(`user add: ${space}; remove it, or add --force to keep it`)
   }
   for (const prefix of flags.own) {

@@ -1,7 +1,7 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
-import { spacedNameProblem } from '../../../domain/rules/spaced-name.js'
+import { spaceProblem } from '../../../domain/rules/outer-space.js'
 import { AdminService } from '../../../wire/generated/services.js'
 import { ignoring } from './ignoring.js'
 
@@ -11,7 +11,7 @@ export async function checkNewName(
   name: string,
   flags: { readonly force: boolean; readonly 'reuse-name': boolean },
 ): Promise<void> {
-  const space = flags.force ? undefined : spacedNameProblem(name)
+  const space = flags.force ? undefined : spaceProblem('name', name)
   if (space) throw configurationError(`user add: ${space}; remove it, or add --force to keep it`)
   if (!flags['reuse-name']) await rejectRemovedName(store, name)
 }

@@ -1,6 +1,6 @@
 import { configurationError } from '../../../base/errors/errors.js'
 import { isHiddenRecord } from '../../../domain/keys/client-keys.js'
-import { spaceProblem } from '../../../transfer/keys/prefix-rule.js'
+import { spaceProblem } from '../../../domain/rules/outer-space.js'
 import { ListHistoryRequest, type ListHistoryResponse, RevisionInfo } from '../../../wire/index.js'
 import { KeyOutput } from '../../output/key-output.js'
 import { drained, printProblem } from '../../output/printing.js'
@@ -23,7 +23,7 @@ export async function runHistory(
   process: CommandProcess,
 ): Promise<void> {
   const ranges = possibleRanges(command)
-  const space = command.flags.exact ? undefined : spaceProblem(command.operands[0] ?? '')
+  const space = command.flags.exact ? undefined : spaceProblem('prefix', command.operands[0] ?? '')
   if (space) printProblem(process.stderr, `warning: ${space}`)
   const filter = filterOf(command)
   if (command.flags.exec !== undefined && !command.flags.follow) {
