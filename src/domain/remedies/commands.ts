@@ -87,7 +87,7 @@ export const commandRemedies = {
     text: ([steps]) =>
       [
         'The new name keeps any schema or quota that it already has.',
-        'To move the rules with the keys, run this (with authentication, as root):',
+        'To move the rules with the keys, run this (as root, or as an owner of a parent folder):',
         `  ${steps}`,
       ].join('\n'),
   }),
@@ -96,7 +96,7 @@ export const commandRemedies = {
     text: ([steps]) =>
       [
         'That restores only the keys. The new name keeps its rules, and any keys that it already had.',
-        'If a schema or quota moved too, run this instead to restore it (with authentication, as root):',
+        'If a schema or quota moved too, run this instead to restore it (as root, or as an owner of a parent folder):',
         `  ${steps}`,
       ].join('\n'),
   }),
