@@ -107,8 +107,7 @@ describe('keys that depend on each other', () => {
     await edit(page, 'cert', 'a.pem')
     await edit(page, 'tls', 'true')
     await button(page, '3 drafts').click()
-    await button(page, 'Save 3 keys').click()
-    await page.getByText(/Save failed: .*must be 443/).waitFor()
+    await page.getByText(/Cannot save: .*must be 443/).waitFor()
     await page.getByText('Schema', { exact: true }).click()
     await page.getByText('"const": 443').waitFor()
     await button(page, 'Discard the draft of web/tls').click()
@@ -140,6 +139,43 @@ describe('keys that depend on each other', () => {
     await button(page, 'Save 2 keys').click()
     await page.getByText('Saved 2 keys').waitFor()
     expect(await stored(served.url)).toEqual(['port=443@5', 'tls=true@5'])
+  })
+
+  test('stay masked as drafts when the user returns to them', async () => {
+    await using served = await serveWeb()
+    await using visitor = await visit(browser, served.url)
+    const { page } = visitor
+    await edit(page, 'password', 'hush')
+    await edit(page, 'port', '81')
+    await page.goBack()
+    await page.getByText('This is your unsaved draft.').waitFor()
+    await button(page, '2 drafts').click()
+    await page.getByRole('option', { name: 'web/password' }).click()
+    await page.getByRole('dialog').getByText('Secrets are masked.').waitFor()
+    expect(await page.content()).not.toContain('hush')
+    await button(page, 'Cancel').click()
+    await button(page, 'Reveal').click()
+    await editor(page, 'password').press('Control+End')
+    await page.keyboard.type('2')
+    await button(page, 'Create').click()
+    await expect.poll(() => stored(served.url)).toContain('password=hush2@4')
+  })
+
+  test('are checked without the drafts that keep a lease', async () => {
+    await using served = await serveWeb()
+    const { store } = served.member
+    await store.leaseGrant({ id: 0x1234567890abcdefn, ttl: 600 })
+    const name = 'cert/1234567890abcdef'
+    await store.put({ key: bytes(`web/${name}`), value: bytes('a'), lease: 0x1234567890abcdefn })
+    await using visitor = await visit(browser, served.url)
+    const { page } = visitor
+    await edit(page, name, 'b')
+    await edit(page, 'port', '81')
+    const checked = page.waitForResponse('**/keys/check')
+    await button(page, '2 drafts').click()
+    expect((await checked).status()).toBe(200)
+    await button(page, 'Save 2 keys').click()
+    await page.getByText('Saved 2 keys').waitFor()
   })
 
   test('leave no draft or search for the next user', async () => {

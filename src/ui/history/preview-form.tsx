@@ -30,8 +30,10 @@ export interface PreviewFormProps<Preview> {
   /** Recorded if the user gives no reason. */
   readonly defaultReason?: string
   readonly needsConfirmation?: boolean
-  /** The keys are written with a lease, so they are not checked as settings. */
-  readonly isLeased?: boolean
+  /** Whether the key is written with a lease, and so is not checked as a setting. */
+  readonly isLeased?: (key: Bytes) => boolean
+  /** Shown while a schema rejects the preview. */
+  readonly schemas?: ComponentChildren
   /** `writer` sends the reason. After a rejection, the form stays open with a new preview. */
   readonly apply: (preview: Preview, writer: Server) => Promise<void>
 }
@@ -45,7 +47,7 @@ export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormPr
   const [failure, setFailure] = useState<{ readonly of: unknown; readonly text: string }>()
   const reason = useReason(props.defaultReason)
   const changes = preview?.changes ?? []
-  const violation = useViolation(props.isLeased ? undefined : preview?.changes)
+  const violation = useViolation(preview?.changes, props.isLeased)
   const obstacle = error?.message ?? violation
   const isReady = changes.length > 0 && !isRunning && !needsConfirmation && obstacle === undefined
   const run = async (previewed: Preview, button: HTMLElement) => {
@@ -86,6 +88,7 @@ export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormPr
           {text}
         </p>
       ))}
+      {violation !== undefined && props.schemas}
       {children}
       {changes.length > 0 && (
         <DiffView label="Changes to make" count={changes.length} diffAt={(at) => changes[at]} />

@@ -51,7 +51,7 @@ export function RestoreDialog({ restore, onClose }: RestoreDialogProps) {
         summary={preview === undefined ? 'Comparing…' : describeRestore(preview)}
         warnings={[]}
         action={describeAction(preview?.changes ?? [])}
-        isLeased={lease !== '0'}
+        isLeased={() => lease !== '0'}
         apply={apply}
       />
     </Dialog>

@@ -26,7 +26,7 @@ export function DraftsButton({ isHidden }: { readonly isHidden: boolean }) {
           {formatCounted(drafts.all.size, 'draft')}
         </button>
       )}
-      {dialog}
+      {!isHidden && dialog}
     </>
   )
 }

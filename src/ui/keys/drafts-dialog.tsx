@@ -5,7 +5,7 @@ import { formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import { KeyName } from '../base/key-name.js'
 import { linkToKey } from '../base/route.js'
-import { CallError, type Server } from '../base/server.js'
+import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
 import { CheckField } from '../history/check-field.js'
 import { PreviewForm } from '../history/preview-form.js'
@@ -21,6 +21,7 @@ interface DraftsPreview {
   readonly writes: readonly Write[]
   readonly changes: readonly KeyDiff[]
   readonly skipped: readonly Bytes[]
+  readonly leased: ReadonlySet<Bytes>
   readonly warnings: readonly string[]
 }
 
@@ -38,16 +39,12 @@ export function DraftsDialog({ onSaved, onClose }: DraftsDialogProps) {
   const { preview } = previewed
   // A confirmation holds only for the preview that the user saw.
   const [confirmed, setConfirmed] = useState<DraftsPreview>()
-  const [isRejected, setIsRejected] = useState(false)
   const hasConflicts = preview?.changes.some(({ isConflict }) => isConflict) ?? false
   const reasons = new Set(keys.map((key) => drafts.reasonOf(key).trim()))
   const reason = [...reasons].filter((text) => text !== '').join('; ')
   const apply = ({ writes }: DraftsPreview, writer: Server) =>
     drafts.whileSaving(keys, async () => {
-      const saved = await drafts.save(writer, writes).catch((error) => {
-        setIsRejected(error instanceof CallError && error.violatesSchema)
-        throw error
-      })
+      const saved = await drafts.save(writer, writes)
       if (saved === undefined) {
         throw new Error('a key changed after the preview, so nothing was written')
       }
@@ -67,9 +64,10 @@ export function DraftsDialog({ onSaved, onClose }: DraftsDialogProps) {
         action={`Save ${formatCounted(keys.length, 'key')}`}
         needsConfirmation={!mayEdit || (hasConflicts && confirmed !== preview)}
         defaultReason={reason}
+        isLeased={(key) => preview?.leased.has(key) ?? false}
+        schemas={<Schemas keys={keys} />}
         apply={apply}
       >
-        {isRejected && <Schemas keys={keys} />}
         {reason !== '' && <p class="quiet">{`Reason, unless you enter another: ${reason}`}</p>}
         {hasConflicts && (
           <CheckField
@@ -112,6 +110,7 @@ async function previewDrafts(
   const stored = await readKeys(server, [...drafts.keys()])
   const writes: Write[] = []
   const changes: KeyDiff[] = []
+  const leased = new Set<Bytes>()
   const warnings: string[] = []
   for (const [key, { text, seen }] of [...drafts].sort(([a], [b]) => (a < b ? -1 : 1))) {
     const latest = stored.get(key) ?? absent
@@ -120,10 +119,11 @@ async function previewDrafts(
     const isConflict = latest.modRevision !== seen.modRevision
     writes.push({ key, value, seen: latest, formerLease: seen.lease })
     changes.push({ key, before, after: value, isConflict })
+    if ((before === undefined ? seen : latest).lease !== '0') leased.add(key)
     const name = excerpt(key, 200)
     if (isConflict) warnings.push(`Conflict: ${name} has changed since you started editing.`)
     const question = questionAbout(textOf(before ?? seen.value) ?? '', text)
     if (question !== undefined) warnings.push(`${name}: ${question.consequence}`)
   }
-  return { writes, changes, skipped: [], warnings }
+  return { writes, changes, skipped: [], leased, warnings }
 }

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo } from 'preact/hooks'
-import { type Bytes, shown, shownValue } from '../base/bytes.js'
+import { type Bytes, bytesOf, shown, shownValue } from '../base/bytes.js'
 import { formatBytes } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { SecretsBar, useSecrets } from '../diff/secrets.js'
@@ -26,9 +26,22 @@ export function Value(props: DraftOptions & { readonly isInView: boolean }) {
   const stored = { before: undefined, after: isNew ? undefined : latest.value }
   const secrets = useSecrets(name, stored, props.isInView)
   const masked = secrets.isMasked ? shownValue(secrets.after ?? '') : undefined
+  // A draft from an earlier visit is masked like a stored value, but not what is being typed.
+  const kept = useMemo(() => (isEdited ? text : undefined), [name, props.isInView])
+  const keptValue = useMemo(() => (kept === undefined ? undefined : bytesOf(kept)), [kept])
+  const keptSecrets = useSecrets(name, { before: undefined, after: keptValue }, props.isInView)
   // Overwriting another client's change takes its own button.
   const maySave = mayEdit && props.isInView && (isEdited || isNew) && !isOvertaken
   useSaveShortcut(maySave ? draft.save : undefined)
+  if (isEdited && text === kept && keptSecrets.isMasked) {
+    return (
+      <div class="value">
+        <SecretsBar secrets={keptSecrets} />
+        <pre class="editor">{shownValue(keptSecrets.after ?? '')}</pre>
+        <p class="hint">This is your unsaved draft. Reveal it to edit or save it.</p>
+      </div>
+    )
+  }
   // A mask is never put into the editor, so it cannot be saved.
   if (text === undefined || (masked !== undefined && !isEdited)) {
     return (
