@@ -92,4 +92,8 @@ test('the lease search finds values, but no secrets', async () => {
   await expect.poll(found).toEqual(['web/config'])
   await page.getByLabel('Search leases').fill('hunter')
   await expect.poll(found).toEqual(['web/motd'])
+  await page.getByRole('link', { name: 'web/motd' }).click()
+  await page.getByLabel('Search leases').waitFor({ state: 'detached' })
+  await page.goBack()
+  expect(await page.getByLabel('Search leases').inputValue()).toBe('hunter')
 })

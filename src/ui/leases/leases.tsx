@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { formatSeconds } from '../../base/time/durations.js'
 import { type Bytes, shown } from '../base/bytes.js'
+import { useEntryState } from '../base/entry-state.js'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useSettled, useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
@@ -25,7 +26,7 @@ const maxSearchCharacters = 300
 
 /** Leases with their keys and locks. `linked` is the hexadecimal ID of the only lease to show. */
 export function LeasesPage({ linked }: { readonly linked: string | undefined }) {
-  const [typed, setTyped] = useState('')
+  const [typed, setTyped] = useEntryState<string>('lease search', '')
   const text = useSettled(typed.trim().replace(/^0x(?=[\da-f]{8,16}$)/i, ''))
   const lease = linkedLeaseId(linked)
   return (
