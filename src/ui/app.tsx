@@ -3,7 +3,6 @@ import { Banner, describeOutage } from './banner.js'
 import { shown } from './base/bytes.js'
 import { useConfirmation } from './base/confirmation.js'
 import { useKeptFocus } from './base/focus.js'
-import { GuardedServer } from './base/guarded-server.js'
 import { type Surroundings, SurroundingsContext } from './base/hooks.js'
 import { Icon } from './base/icon.js'
 import { type Route, useRoute } from './base/route.js'
@@ -54,10 +53,7 @@ function Workspace({ session, mayEdit, onToggleEditing }: WorkspaceProps) {
   const { status, identity, error, needsLogIn = false } = session
   const mayWrite = useRef(mayEdit)
   mayWrite.current = mayEdit
-  const server = useMemo(
-    () => new GuardedServer(session.server, () => mayWrite.current),
-    [session.server],
-  )
+  const server = useMemo(() => session.server.guardedBy(() => mayWrite.current), [session.server])
   const { loggedInAs } = session.server
   const certificateName = loggedInAs === undefined ? identity?.user : undefined
   const [wantsLogIn, setWantsLogIn] = useState(false)

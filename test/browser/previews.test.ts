@@ -84,6 +84,43 @@ test('a schema that is set after the preview is named, until the import is edite
   expect(await dialog.getByRole('alert').count()).toBe(0)
 })
 
+test('a copy works without Keys.Check, and blames the limits only for its size', async () => {
+  await using served = await serveKeys({ 'test/port': '500' }, '--max-request-bytes=4096')
+  await using visitor = await visit(browser, `${served.url}/#/keys/test/`)
+  const { page } = visitor
+  // As a member on 0.11.0 responds.
+  await page.route('**/keys/check', (route) =>
+    route.fulfill({ status: 404, json: { code: 5, message: 'Not Found' } }),
+  )
+  const dialog = await open(page, 'Copy…')
+  await dialog.getByLabel('To folder').fill('live')
+  const copy = dialog.locator('button.main')
+  await dialog.getByLabel('Reason').fill('é'.repeat(600))
+  await copy.click()
+  await dialog.getByText('Copy failed: the reason is longer than 1024 bytes').waitFor()
+  await dialog.getByLabel('Reason').fill('')
+  // Over the limit of a request, of a message, and of a JSON body.
+  for (const size of [5000, 600_000, 1_200_000]) {
+    const postData = JSON.stringify({
+      success: [{ request_put: { key: btoa('a'), value: btoa('x'.repeat(size)) } }],
+    })
+    const url = `${served.url}/v3/kv/txn`
+    const isWrite = (body: string | null) => /request_put|"changes"/.test(body ?? '')
+    await page.route(/kv\/txn|keys\/import$/, (route) =>
+      isWrite(route.request().postData()) ? route.continue({ url, postData }) : route.fallback(),
+    )
+    await dialog.getByLabel('To folder').fill(`live${size}`)
+    await dialog.getByRole('option', { name: `live${size}/port` }).waitFor()
+    await copy.click()
+    await dialog.getByText("Copy failed: the changes exceed the server's limits").waitFor()
+  }
+  await page.unroute(/kv\/txn|keys\/import$/)
+  await copy.click()
+  await dialog.waitFor({ state: 'detached' })
+  const { count } = await served.member.store.range({ key: bytes('live1200000/port') })
+  expect(count).toBe(1)
+})
+
 test('every folder field names a pasted space, and reaches a folder that has one', async () => {
   await using served = await serveKeys({ 'app/port': '80', ' odd/port': '1', 'voilà/port': '1' })
   await using visitor = await visit(browser, `${served.url}/#/keys/app/`)

@@ -9,7 +9,14 @@ import { isWrite } from './writes.js'
 
 /** No response, DeadlineExceeded and Unavailable. A write may have been applied despite them. */
 const inconclusiveCodes = new Set([0, 4, 14])
+const failedPrecondition = 9
 const unknownOutcome = '; the outcome is unknown, so check whether the change was applied'
+
+/** etcd's errors are sent as etcd sends them, so only their fixed text identifies them. */
+const etcdErrorCodes = new Map([
+  ['etcdserver: request is too large', 'request-too-large'],
+  ['etcdserver: too many operations in txn request', 'too-many-operations'],
+])
 
 /** The body of an error response. */
 interface ErrorBody {
@@ -25,8 +32,8 @@ export class CallError extends Error {
   readonly code: number
   /** Whether credentials are missing or expired. */
   readonly needsLogIn: boolean
-  /** Whether a write would leave its prefix invalid under a stored schema. */
-  readonly violatesSchema: boolean
+  /** metastore's own code, such as `request-too-large`, if it is known. */
+  readonly errorCode: string | undefined
   readonly fields: ErrorFields
 
   constructor(code: number, message: string, isOfWrite = false, body: ErrorBody = {}) {
@@ -36,13 +43,18 @@ export class CallError extends Error {
       code === 16 ||
       message === 'etcdserver: revision of auth store is old' ||
       message === 'etcdserver: user name is empty'
-    this.violatesSchema = body.error_code === 'schema-violation'
+    this.errorCode = body.error_code ?? etcdErrorCodes.get(message)
     this.fields = knownFields(body.error_fields) ?? fieldsInOldText(message) ?? {}
   }
 
   /** Whether the error says nothing about the data, and the same request can succeed later. */
   get isTemporary(): boolean {
     return inconclusiveCodes.has(this.code) || this.code === 8 || this.needsLogIn
+  }
+
+  /** Whether a write would leave its prefix invalid under a stored schema. */
+  get violatesSchema(): boolean {
+    return this.errorCode === 'schema-violation'
   }
 
   get isForbidden(): boolean {
@@ -82,6 +94,7 @@ export class Server {
   /** The user that the server recognizes, by a token or a client certificate. */
   readonly user: string | undefined
   readonly #end: AbortSignal
+  #mayWrite = (): boolean => true
   #reason = ''
   #isImport = false
 
@@ -91,17 +104,35 @@ export class Server {
     this.#end = end
   }
 
+  /**
+   * Returns a client that rejects writes in read-only mode. All views use one, because an action can
+   * outlive the control that started it, as when its dialog is still loading.
+   */
+  guardedBy(mayWrite: () => boolean): Server {
+    const server = this.#copy()
+    server.#mayWrite = mayWrite
+    return server
+  }
+
   /** Returns a client whose writes are recorded with `reason`. */
   withReason(reason: string): Server {
-    const server = new Server(this.user, this.#end)
+    const server = this.#copy()
     server.#reason = reason
     return server
   }
 
   /** Returns a client whose writes are recorded as imports, with the same reason. */
   asImport(): Server {
-    const server = this.withReason(this.#reason)
+    const server = this.#copy()
     server.#isImport = true
+    return server
+  }
+
+  #copy(): Server {
+    const server = new Server(this.user, this.#end)
+    server.#mayWrite = this.#mayWrite
+    server.#reason = this.#reason
+    server.#isImport = this.#isImport
     return server
   }
 
@@ -119,6 +150,9 @@ export class Server {
     request: object = {},
     signal?: AbortSignal,
   ): Promise<Response> {
+    if (!this.#mayWrite() && isWrite(path, request)) {
+      throw new CallError(failedPrecondition, 'the UI is in read-only mode; enable editing first')
+    }
     const token = sessionStorage.getItem(tokenName)
     const sender = login
     try {

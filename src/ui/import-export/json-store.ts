@@ -23,8 +23,9 @@ const notFound = 5
 const resourceExhausted = 8
 const maxPageKeys = 2048
 
-/** The other gRPC status codes with which the server rejects a write before applying it. */
-const rejectionCodes = new Set([notFound, 9, 16])
+/** The gRPC status codes with which the server rejects a write before applying it. */
+const rejectionCodes = new Set([invalidArgument, notFound, 9, 16])
+const sizeErrors = new Set<unknown>(['request-too-large', 'too-many-operations'])
 
 interface TxnResponse {
   readonly header: RangeResponse['header']
@@ -191,9 +192,7 @@ function keyChangeOf({ key, before, after }: Change): object {
 function kindOf(error: unknown): FailureKind {
   if (!(error instanceof CallError)) return 'unknown'
   if (error.isForbidden) return 'denied'
-  if (error.violatesSchema) return 'rejected'
-  // The status does not tell a request over a limit from other invalid ones.
-  if (error.code === invalidArgument) return 'too-large'
+  if (sizeErrors.has(error.errorCode)) return 'too-large'
   return rejectionCodes.has(error.code) ? 'rejected' : 'unknown'
 }
 

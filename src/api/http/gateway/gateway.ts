@@ -196,7 +196,7 @@ class Requests {
       // Matches the grpc-go error that etcd's gateway passes on.
       const sizes = `${encoded.length} vs. ${this.#maxReceiveBytes}`
       const message = `grpc: received message larger than max (${sizes})`
-      throw new BodyError('ResourceExhausted', message)
+      throw new BodyError('ResourceExhausted', message, 'request-too-large')
     }
     return Buffer.from(encoded.buffer, encoded.byteOffset, encoded.length)
   }
@@ -333,6 +333,7 @@ function respondStatus(exchange: Exchange, status: CallStatus): void {
 function statusOf(error: unknown): CallStatus {
   return {
     code: error instanceof BodyError ? error.code : statusNumbers.InvalidArgument,
+    errorCode: error instanceof BodyError ? error.errorCode : undefined,
     // The JSON and protobuf libraries quote names and values in full.
     message: abridge(messageOf(error), maxQuotedBytes),
   }

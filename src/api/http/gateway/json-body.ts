@@ -15,9 +15,12 @@ import { statusNumbers } from '../../grpc/error-mapping.js'
 export class BodyError extends Error {
   /** The gRPC status code. */
   readonly code: number
+  /** Tells a body over the size limit from a temporary shortage, which has the same status. */
+  readonly errorCode: 'request-too-large' | undefined
 
-  constructor(status: StatusName, message: string) {
+  constructor(status: StatusName, message: string, errorCode?: 'request-too-large') {
     super(message)
+    this.errorCode = errorCode
     this.code = statusNumbers[status]
   }
 }
@@ -70,7 +73,11 @@ export class JsonBody {
         if (identifying !== undefined) await identifying
         text.add(part)
         if (text.length > maxBytes) {
-          throw new BodyError('ResourceExhausted', `request body exceeds ${maxBytes} bytes`)
+          throw new BodyError(
+            'ResourceExhausted',
+            `request body exceeds ${maxBytes} bytes`,
+            'request-too-large',
+          )
         }
         while (!text.admit(end !== undefined)) {
           const sinceMs = monotonicMs()
