@@ -142,6 +142,13 @@ const storedFormats = {
   configCache: { name: 'configuration cache', introducedIn: { 1: '0.4.0', 2: '0.5.0' } },
   /** The field `earlier` in that file, which holds the stable values if it is present. It is no longer written. */
   cacheFallback: { name: 'cache fallback', introducedIn: { 1: '0.9.0' } },
+  /**
+   * The field `stable` in that file. Earlier releases ignore and drop it, and any other version counts as absent.
+   * Without it, the file's own keys count as stable, as in 0.11.0.
+   */
+  cacheStableKeys: { name: 'cached stable keys', introducedIn: { 1: '0.12.0' } },
+  /** The optional field `coordinationKeys` in that file. Earlier releases ignore and drop it. Without it, no key counts as a lock or a candidate. */
+  cacheCoordinationKeys: { name: 'cached coordination keys', introducedIn: { 1: '0.12.0' } },
   /** `admin/cluster.json`, which `init` writes. It is not in a data directory. */
   clusterPlan: { name: 'cluster plan', introducedIn: { 1: '0.5.0' } },
   /** `admin/next-cas.key`, which exists during a CA rotation. It is plain PEM, so a later version needs another name. */

@@ -1,13 +1,14 @@
-import { readFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { currentFormat } from '../../src/base/formats.js'
 import { parseReport } from '../../src/settings/fleet/instance-report.js'
 import { parseRecord } from '../../src/settings/fleet/rollout-record.js'
-import { cacheFileAt, SnapshotCache } from '../../src/settings/source/snapshot-cache.js'
 import { temporaryFolder } from '../support/temporary-folder.js'
 import { unpackFixture } from './fixture.js'
 import { rolloutFixtures, state } from './rollout-contents.js'
+import { cacheAt, releasedKeys, stableKeys, untriedKeys } from './shared-cache.js'
 
 async function pathIn(fixture: string, file: string): Promise<string> {
   const folder = await temporaryFolder('fixture')
@@ -45,14 +46,28 @@ test.each([
 test.each(['rollout', 'rollout-0.10.0'])(
   'the cache of %s gives its proven values',
   async (name) => {
-    const file = cacheFileAt(await pathIn(name, 'cache'))
-    const cache = new SnapshotCache(file, [Buffer.from('web/')], expect.unreachable)
-    expect(await cache.read()).toMatchObject({
-      revision: 2,
-      layers: [[{ key: Buffer.from('web/a'), value: Buffer.from('old'), modRevision: 2 }]],
-    })
+    expect(await cacheAt(await pathIn(name, 'cache'), 'rolling').read()).toEqual(releasedKeys)
   },
 )
+
+test.each([
+  { file: 'released', rolling: releasedKeys, plain: releasedKeys },
+  { file: 'rolling', rolling: stableKeys, plain: stableKeys },
+  { file: 'shared', rolling: stableKeys, plain: untriedKeys },
+])('the $file cache opens whole for each kind of process', async ({ file, rolling, plain }) => {
+  const path = await pathIn('shared-cache-0.12.0', file)
+  expect(await cacheAt(path, 'rolling').read()).toEqual(rolling)
+  expect(await cacheAt(path, 'plain').read()).toEqual(plain)
+})
+
+test('cached stable keys in another version count as absent', async () => {
+  const path = await pathIn('shared-cache-0.12.0', 'shared')
+  const { data } = JSON.parse(readFileSync(path, 'utf8'))
+  data.stable.format = currentFormat('cacheStableKeys') + 1
+  const sha256 = createHash('sha256').update(JSON.stringify(data)).digest('hex')
+  writeFileSync(path, JSON.stringify({ format: 1, sha256, data }))
+  expect(await cacheAt(path, 'rolling').read()).toEqual(untriedKeys)
+})
 
 test.each(rolloutFixtures)('the record and the report of $name open whole', async (fixture) => {
   const { name, record, report } = fixture

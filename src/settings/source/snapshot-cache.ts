@@ -10,6 +10,7 @@ import type { PrefixSnapshot } from './prefix-snapshot.js'
 
 const format = currentFormat('configCache')
 const earlierFormat = currentFormat('cacheFallback')
+const stableFormat = currentFormat('cacheStableKeys')
 
 /** Format 2 adds a fourth element, which is ignored. Without it, a file is in format 1. */
 type CachedEntry = readonly [key: string, value: string, modRevision: number]
@@ -27,10 +28,10 @@ interface CachedData extends CachedKeys {
   /** The stable keys, in a file whose other keys were still on trial. */
   readonly earlier?: (CachedKeys & { readonly format: number }) | undefined
   /**
-   * A fleet's stable keys, or true if those are the file's own keys. A process that does not roll
-   * caches untried keys, so it passes the stable ones on. Releases before 0.12.0 ignore this field.
+   * A fleet's stable keys, which are the file's own if `keys` is absent. A process that does not roll
+   * caches untried keys, so it passes the stable ones on. It cannot tell if the fleet still exists.
    */
-  readonly stable?: CachedKeys | true | undefined
+  readonly stable?: { readonly format: number; readonly keys?: CachedKeys } | undefined
 }
 
 /** Where a cache keeps its text. */
@@ -115,13 +116,18 @@ export class SnapshotCache {
     return text === undefined ? undefined : decode(text, this.#prefixes)
   }
 
+  async #stableField(): Promise<CachedData['stable']> {
+    if (this.#isRolling) return { format: stableFormat }
+    // A file that cannot be read has nothing to pass on, and was reported at the start.
+    const keys = stableKeysOf(await this.#readData().catch(() => undefined))
+    return keys && { format: stableFormat, keys }
+  }
+
   async #writePending(): Promise<void> {
     for (let snapshot = this.#pending; snapshot !== undefined; snapshot = this.#pending) {
       this.#pending = undefined
       try {
-        // A file that cannot be read has nothing to pass on, and was reported at the start.
-        const stable =
-          this.#isRolling || stableKeysOf(await this.#readData().catch(() => undefined))
+        const stable = await this.#stableField()
         await this.#storage.write(
           encode({ prefixes: this.#prefixes, ...encodeKeys(snapshot), stable }),
         )
@@ -205,9 +211,9 @@ function keysOf(data: CachedData): CachedKeys {
 }
 
 function stableKeysOf(data: CachedData | undefined): CachedKeys | undefined {
-  if (data?.stable !== true) return data?.stable
-  const { prefixes, stable, ...keys } = data
-  return keys
+  if (data?.stable?.format !== stableFormat) return undefined
+  const { prefixes, stable, ...own } = data
+  return stable.keys ?? own
 }
 
 function decodeKeys(data: CachedKeys): PrefixSnapshot {
