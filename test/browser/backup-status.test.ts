@@ -11,8 +11,9 @@ test('the overview follows a backup that works, fails and recovers', async () =>
   const unmounted = join(root.path, 'unmounted')
   await using served = await serveKeys(
     {},
-    ...['--data-dir', join(root.path, 'data'), '--backup-directory', directory],
-    ...['--backup-segment-interval', '100ms'],
+    `--data-dir=${join(root.path, 'data')}`,
+    `--backup-directory=${directory}`,
+    '--backup-segment-interval=100ms',
   )
   const write = async () =>
     (await served.member.store.put({ key: bytes('key'), value: bytes('1') })).header.revision

@@ -25,6 +25,7 @@ const otherFields = {
   Revision: { revision: 2 },
   Rollback: { target_revision: 1 },
   Import: { changes: [{ key: 'a' }] },
+  Check: { changes: [{ key: 'a' }] },
   CreateTopic: { partitions: 1, replication_factor: 1 },
   Wait: { partitions: [{ topic: 'a' }] },
 }
