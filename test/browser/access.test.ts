@@ -189,11 +189,12 @@ test('a restricted user sees the lag of the consumers that she may read', async 
     await consumer.ready()
   }
   await turnOnAuth(served.member.store)
-  await grant(served.member.store, 'a', '__metastore/topics/', '__metastore/topics0')
   await grant(served.member.store, 'a', 'mine/', 'mine0')
   await using visitor = await visit(browser, `${served.url}/#/topics`)
   const { page } = visitor
   await logIn(page, 'ann', 'hers')
+  await page.getByText('You may not read any topic').waitFor()
+  await grant(served.member.store, 'a', '__metastore/topics/', '__metastore/topics0')
   await page.getByText('jobs').click()
   await page.getByText('Only consumers whose offsets you may read').waitFor()
   await page.getByText('worker in mine/ lag 0').waitFor()

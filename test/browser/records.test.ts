@@ -55,6 +55,7 @@ test('shows the latest records of all partitions or one, as text', async () => {
   await page.getByRole('combobox', { name: 'Partition' }).selectOption('Partition 0')
   await page.getByText('latest 100 of 150 records').waitFor()
   await append('orders', 0, ['order 150'])
+  await page.getByText(/^as of \d+:\d\d:\d\d/).waitFor()
   await page.getByRole('button', { name: 'Refresh' }).click()
   await page.getByText('latest 100 of 151 records').waitFor()
   expect(await values(0)).toEqual(Array.from({ length: 100 }, (_, at) => `order ${150 - at}`))

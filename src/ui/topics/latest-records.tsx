@@ -20,7 +20,7 @@ export interface LatestRecordsProps {
 
 /** Records are grouped by partition, because they have no order across partitions. */
 export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
-  const [round, setRound] = useState(0)
+  const [readAt, setReadAt] = useState(() => new Date())
   const [chosen, setChosen] = useState('all')
   const all = Array.from({ length: partitionCount }, (_, partition) => partition)
   const partitions = chosen === 'all' ? all.slice(0, maxPartitions) : [Number(chosen)]
@@ -31,7 +31,10 @@ export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
         <select
           aria-label="Partition"
           value={chosen}
-          onChange={({ currentTarget }) => setChosen(currentTarget.value)}
+          onChange={({ currentTarget }) => {
+            setChosen(currentTarget.value)
+            setReadAt(new Date())
+          }}
         >
           <option value="all">
             {partitionCount > maxPartitions
@@ -42,7 +45,8 @@ export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
             <option key={partition} value={partition}>{`Partition ${partition}`}</option>
           ))}
         </select>
-        <button type="button" onClick={() => setRound(round + 1)}>
+        <span class="quiet">{`as of ${readAt.toLocaleTimeString()}`}</span>
+        <button type="button" onClick={() => setReadAt(new Date())}>
           Refresh
         </button>
       </header>
@@ -52,7 +56,7 @@ export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
           topic={topic}
           partition={partition}
           sharedBy={partitions.length}
-          round={round}
+          readAt={readAt}
         />
       ))}
     </section>
@@ -60,12 +64,12 @@ export function LatestRecords({ topic, partitionCount }: LatestRecordsProps) {
 }
 
 /** Loads separately, so that an offline partition does not hide the others. */
-function RecordList({ round, ...query }: RecordQuery & { readonly round: number }) {
+function RecordList({ readAt, ...query }: RecordQuery & { readonly readAt: Date }) {
   const { server } = useSurroundings()
   const { partition, sharedBy } = query
   const { value, error } = useLoaded(
     () => readLatestRecords(server, query),
-    [server, sharedBy, round],
+    [server, sharedBy, readAt],
   )
   const { records = [], total = 0 } = value ?? {}
   const counted = formatCounted(total, 'record')

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { formatCount, formatCounted, formatId } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import { Icon } from '../base/icon.js'
+import { CallError } from '../base/server.js'
 import { usePolled } from '../base/use-polled.js'
 import { Consumers } from './consumers.js'
 import { LatestRecords } from './latest-records.js'
@@ -11,6 +12,8 @@ import { type Broker, type Partition, readPartitions, type Topic } from './topic
 const readIntervalMs = 5000
 /** Lag below this is normal and not shown. */
 const noticeableLag = 100
+const noAccess =
+  'You may not read any topic. To see one, ask for read permission on the key __metastore/topics/NAME.'
 
 export function Topics() {
   const { server } = useSurroundings()
@@ -19,7 +22,7 @@ export function Topics() {
   if (error !== undefined)
     return (
       <p class="hint" role="alert">
-        {error.message}
+        {error instanceof CallError && error.isForbidden ? noAccess : error.message}
       </p>
     )
   if (value === undefined) return null
