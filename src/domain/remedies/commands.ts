@@ -63,7 +63,7 @@ export const commandRemedies = {
   }),
   'force-prune': destructive({
     commands: () => ['--force'],
-    text: ([force]) => `check the prefix and the file, or add ${force} to copy anyway`,
+    text: ([force]) => `check the prefix and the file, or add ${force} to prune anyway`,
   }),
   'replace-edits': destructive({
     commands: () => ['--keep-edits'],
