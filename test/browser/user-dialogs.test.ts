@@ -56,7 +56,17 @@ test("a user's dialog shows the server's state after a lost response or another'
   await button(page, 'Revoke role').click()
   await unknown.waitFor()
   await box(page, 'a', true).waitFor()
-  await store.auth.change({ userDelete: { name: 'ann' } })
+  // The user is deleted between the list of names and the request for its roles.
+  const requested = Promise.withResolvers()
+  await page.route('**/v3/auth/user/get', async (route) => {
+    if (route.request().postDataJSON().name === 'ann') {
+      requested.resolve()
+      await deletion
+    }
+    await route.continue()
+  })
+  const deletion = requested.promise.then(() => store.auth.change({ userDelete: { name: 'ann' } }))
+  await store.auth.change({ roleAdd: { name: 'c' } })
   await passTimeUntil(page.getByText('This user no longer exists.'))
   expect(await page.getByRole('dialog').locator('input, button:enabled').allInnerTexts()).toEqual([
     'Done',

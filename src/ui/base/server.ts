@@ -16,6 +16,8 @@ const unknownOutcome = '; the outcome is unknown, so check whether the change wa
 const etcdErrorCodes = new Map([
   ['etcdserver: request is too large', 'request-too-large'],
   ['etcdserver: too many operations in txn request', 'too-many-operations'],
+  ['etcdserver: user name not found', 'user-not-found'],
+  ['etcdserver: role name not found', 'role-not-found'],
 ])
 
 /** The body of an error response. */

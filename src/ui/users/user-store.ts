@@ -39,7 +39,7 @@ export async function readAccess(server: Server): Promise<Access> {
   } catch (error) {
     if (!(error instanceof CallError && error.isForbidden) || server.user === undefined) throw error
     const user = await readUser(server, server.user)
-    const roles = await Promise.all(user.roles.map((role) => readRole(server, role)))
+    const roles = await readExisting(server, user.roles, readRole)
     return { isEnabled: enabled, isManager: false, users: [user], roles }
   }
 }
@@ -54,6 +54,19 @@ export function checkUserName(server: Server, name: string): Promise<NameCheck> 
   return server.call<NameCheck>('metastore/users/check-name', { name })
 }
 
+/** Leaves out the users or roles that were deleted after their names were read. */
+async function readExisting<Entry>(
+  server: Server,
+  names: readonly string[],
+  read: (server: Server, name: string) => Promise<Entry>,
+): Promise<Entry[]> {
+  const absentIfDeleted = (error: CallError): undefined => {
+    if (error.errorCode !== 'user-not-found' && error.errorCode !== 'role-not-found') throw error
+  }
+  const entries = await Promise.all(names.map((name) => read(server, name).catch(absentIfDeleted)))
+  return entries.filter((entry) => entry !== undefined)
+}
+
 async function readUser(server: Server, name: string): Promise<User> {
   const { roles = [] } = await server.call<{ roles?: string[] }>('auth/user/get', { name })
   return { name, roles }
@@ -61,7 +74,7 @@ async function readUser(server: Server, name: string): Promise<User> {
 
 async function readUsers(server: Server): Promise<User[]> {
   const { users = [] } = await server.call<{ users?: string[] }>('auth/user/list')
-  return Promise.all(users.map((name) => readUser(server, name)))
+  return readExisting(server, users, readUser)
 }
 
 async function readRole(server: Server, role: string): Promise<Role> {
@@ -96,7 +109,7 @@ export async function additiveGrant(
 
 async function readRoles(server: Server): Promise<Role[]> {
   const { roles = [] } = await server.call<{ roles?: string[] }>('auth/role/list')
-  return Promise.all(roles.map((name) => readRole(server, name)))
+  return readExisting(server, roles, readRole)
 }
 
 /** The permission's prefix, or undefined for a single key or other range. */
@@ -108,6 +121,6 @@ export function prefixOf({ key, end }: Permission): Bytes | undefined {
 /** The read permissions from all of a user's roles. */
 export async function readReadable(server: Server, user: string): Promise<Permission[]> {
   const { roles } = await readUser(server, user)
-  const found = await Promise.all(roles.map((role) => readRole(server, role)))
+  const found = await readExisting(server, roles, readRole)
   return found.flatMap((role) => role.permissions).filter(({ access }) => access !== 'WRITE')
 }
