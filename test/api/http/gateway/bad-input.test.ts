@@ -31,7 +31,8 @@ describe('a request body', () => {
   ])('%s is rejected', async (_what, body, code, message) => {
     const answer = await server.post('/v3/kv/range', body)
     const text = expect.stringMatching(message)
-    expect(JSON.parse(answer.text)).toEqual({ code, message: text, error: text })
+    const error_code = code === 8 ? 'request-too-large' : undefined
+    expect(JSON.parse(answer.text)).toEqual({ code, message: text, error: text, error_code })
     expect(answer.status).toBe(code === 8 ? 429 : 400)
     await expectServed()
   })
