@@ -53,6 +53,10 @@ export const commandRemedies = {
         '  3. To revert every change in that preview, repeat the import without --dry-run.',
       ].join('\n'),
   }),
+  'keep-whitespace': safe({
+    commands: () => ['--force'],
+    text: ([force]) => `remove it, or add ${force} to keep it`,
+  }),
   'force-rollback': destructive({
     commands: () => ['--force'],
     text: ([force]) => `add ${force} to roll back those changes too`,

@@ -3,6 +3,7 @@
 import { prefixRange, rangeOf, toByteString } from '../../../base/encoding/bytes.js'
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { spaceProblem } from '../../../domain/rules/outer-space.js'
 import { type Permission, PermissionType } from '../../../wire/index.js'
 import { dataField } from '../../output/key-output.js'
@@ -32,7 +33,7 @@ export function checkPrefixes(
 ): void {
   for (const prefix of flags.force ? [] : [...flags.own, ...flags.read, ...flags.write]) {
     const space = spaceProblem('prefix', prefix)
-    if (space) throw configurationError(`user add: ${space}; remove it, or add --force to keep it`)
+    if (space) throw configurationError(`user add: ${space}; ${advise('keep-whitespace')}`)
   }
   for (const prefix of flags.own) {
     const problem = ownershipProblem(prefix)

@@ -1,6 +1,7 @@
 import { quote } from '../../../base/encoding/quoting.js'
 import { configurationError } from '../../../base/errors/errors.js'
 import type { RemoteStore } from '../../../client/index.js'
+import { advise } from '../../../domain/remedies/advise.js'
 import { spaceProblem } from '../../../domain/rules/outer-space.js'
 import { AdminService } from '../../../wire/generated/services.js'
 import { ignoring } from './ignoring.js'
@@ -12,7 +13,7 @@ export async function checkNewName(
   flags: { readonly force: boolean; readonly 'reuse-name': boolean },
 ): Promise<void> {
   const space = flags.force ? undefined : spaceProblem('name', name)
-  if (space) throw configurationError(`user add: ${space}; remove it, or add --force to keep it`)
+  if (space) throw configurationError(`user add: ${space}; ${advise('keep-whitespace')}`)
   if (!flags['reuse-name']) await rejectRemovedName(store, name)
 }
 
