@@ -49,9 +49,14 @@ export class CallError extends Error {
     this.fields = knownFields(body.error_fields) ?? fieldsInOldText(message) ?? {}
   }
 
+  /** Whether a write may have been applied despite the error. */
+  get isInconclusive(): boolean {
+    return inconclusiveCodes.has(this.code)
+  }
+
   /** Whether the error says nothing about the data, and the same request can succeed later. */
   get isTemporary(): boolean {
-    return inconclusiveCodes.has(this.code) || this.code === 8 || this.needsLogIn
+    return this.isInconclusive || this.code === 8 || this.needsLogIn
   }
 
   /** Whether a write would leave its prefix invalid under a stored schema. */

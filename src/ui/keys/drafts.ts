@@ -84,7 +84,7 @@ export class Drafts {
       if (saved !== undefined) this.#settle(saved)
       return saved
     } catch (error) {
-      if (mayHaveApplied(error)) {
+      if (error instanceof CallError && error.isInconclusive) {
         for (const write of writes) this.#unconfirmed.set(write.key, { ...write, isChecked: false })
         this.#notify()
       }
@@ -130,11 +130,6 @@ export class Drafts {
   #notify(saved?: Versions): void {
     for (const listener of this.#listeners) listener(saved)
   }
-}
-
-/** An exhausted resource and a missing login are temporary too, but they are rejections. */
-function mayHaveApplied(error: unknown): boolean {
-  return error instanceof CallError && error.isTemporary && error.code !== 8 && !error.needsLogIn
 }
 
 export const DraftsContext = createContext<Drafts | undefined>(undefined)
