@@ -1,11 +1,9 @@
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
 import type { CopyRequest } from '../../transfer/index.js'
 import { excerpt } from '../base/bytes.js'
 import { formatCount } from '../base/format.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
-import { CheckField } from '../history/check-field.js'
 import { PreviewForm, type PreviewFormProps } from '../history/preview-form.js'
 import { describeCounts } from '../history/rollback-text.js'
 import { usePreview } from '../history/use-preview.js'
@@ -26,13 +24,11 @@ export function CopyForm(props: CopyFormProps) {
   const { request, words, fields, confirmation, describeAction, onDone } = props
   const previewed = usePreview(request, previewCopy)
   const { preview } = previewed
-  // A confirmation holds only for the preview that the user saw.
-  const [confirmed, setConfirmed] = useState<CopyPreview>()
   const risk = preview?.plan.risk
   const warnings = (preview?.plan.warnings ?? []).concat(risk ?? [])
   const waiting = request === undefined ? 'Enter a folder.' : 'Comparing…'
   const apply = async (shown: CopyPreview, writer: Server) =>
-    onDone(shown, await applyCopy(writer, shown.plan, confirmed === shown))
+    onDone(shown, await applyCopy(writer, shown.plan, shown.plan.risk !== undefined))
   return (
     <PreviewForm
       words={words}
@@ -41,17 +37,9 @@ export function CopyForm(props: CopyFormProps) {
       summary={preview === undefined ? waiting : describePreview(preview)}
       warnings={warnings.map((warning) => `Warning: ${warning}.`)}
       action={describeAction(preview?.changes ?? [])}
-      needsConfirmation={risk !== undefined && confirmed !== preview}
+      confirmation={risk === undefined ? undefined : confirmation}
       apply={apply}
-    >
-      {risk !== undefined && (
-        <CheckField
-          label={confirmation}
-          checked={confirmed === preview}
-          onChange={(isChecked) => setConfirmed(isChecked ? preview : undefined)}
-        />
-      )}
-    </PreviewForm>
+    />
   )
 }
 

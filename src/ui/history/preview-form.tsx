@@ -5,6 +5,7 @@ import { closeDialog } from '../base/dialog.js'
 import { useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
 import { DiffView, type KeyDiff } from '../diff/diff-view.js'
+import { CheckField } from './check-field.js'
 import { ReasonField, useReason } from './reason.js'
 import { SkippedKeys } from './skipped-keys.js'
 import type { Previewed } from './use-preview.js'
@@ -14,6 +15,8 @@ interface PlannedChanges {
   readonly changes: readonly KeyDiff[]
   readonly skipped: readonly Bytes[]
 }
+
+export const overwriteLabel: string = 'Overwrite the later changes'
 
 export interface PreviewFormProps<Preview> {
   /** How the operation's messages start. */
@@ -29,7 +32,9 @@ export interface PreviewFormProps<Preview> {
   readonly action: string
   /** Recorded if the user gives no reason. */
   readonly defaultReason?: string
-  readonly needsConfirmation?: boolean
+  /** The label of a checkbox that the user must tick first. */
+  readonly confirmation?: string | undefined
+  readonly isReadOnly?: boolean
   /** Whether the key is written with a lease, and so is not checked as a setting. */
   readonly isLeased?: (key: Bytes) => boolean
   /** Shown while a schema rejects the preview. */
@@ -40,16 +45,19 @@ export interface PreviewFormProps<Preview> {
 
 /** The body of the dialogs that write one revision: a preview, a reason, and the button that applies it. */
 export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormProps<Preview>) {
-  const { words, fields, summary, warnings, children, action, needsConfirmation, apply } = props
+  const { words, fields, summary, warnings, children, action, confirmation, apply } = props
   const { request, preview, error, reload } = props.previewed
   const { tell } = useSurroundings()
   const [isRunning, setIsRunning] = useState(false)
   const [failure, setFailure] = useState<{ readonly of: unknown; readonly text: string }>()
+  // A confirmation holds only for the preview that the user saw.
+  const [confirmed, setConfirmed] = useState<Preview>()
   const reason = useReason(props.defaultReason)
   const changes = preview?.changes ?? []
   const violation = useViolation(preview?.changes, props.isLeased)
   const obstacle = error?.message ?? violation
-  const isReady = changes.length > 0 && !isRunning && !needsConfirmation && obstacle === undefined
+  const isAllowed = !props.isReadOnly && (confirmation === undefined || confirmed === preview)
+  const isReady = changes.length > 0 && !isRunning && isAllowed && obstacle === undefined
   const run = async (previewed: Preview, button: HTMLElement) => {
     setFailure(undefined)
     setIsRunning(true)
@@ -90,6 +98,13 @@ export function PreviewForm<Preview extends PlannedChanges>(props: PreviewFormPr
       ))}
       {violation !== undefined && props.schemas}
       {children}
+      {confirmation !== undefined && (
+        <CheckField
+          label={confirmation}
+          checked={confirmed === preview}
+          onChange={(isChecked) => setConfirmed(isChecked ? preview : undefined)}
+        />
+      )}
       {changes.length > 0 && (
         <DiffView label="Changes to make" count={changes.length} diffAt={(at) => changes[at]} />
       )}

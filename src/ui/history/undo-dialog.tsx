@@ -1,12 +1,10 @@
-import { useState } from 'preact/hooks'
 import { defaultUndoReason } from '../../transfer/index.js'
 import { excerpt } from '../base/bytes.js'
 import { Dialog } from '../base/dialog.js'
 import { formatCount, formatCounted } from '../base/format.js'
 import { useSurroundings } from '../base/hooks.js'
 import type { Server } from '../base/server.js'
-import { CheckField } from './check-field.js'
-import { PreviewForm } from './preview-form.js'
+import { overwriteLabel, PreviewForm } from './preview-form.js'
 import { describeCounts } from './rollback-text.js'
 import { applyUndo, previewUndo, type UndoPreview } from './undo-store.js'
 import { usePreview } from './use-preview.js'
@@ -23,8 +21,6 @@ export function UndoDialog({ revision, onClose }: UndoDialogProps) {
   const { tell } = useSurroundings()
   const previewed = usePreview(revision, previewUndo)
   const { preview } = previewed
-  // A confirmation holds only for the preview that the user saw.
-  const [confirmed, setConfirmed] = useState<UndoPreview>()
   const hasConflicts = preview !== undefined && preview.plan.conflicts.length > 0
   const count = preview?.changes.length ?? 0
   const apply = async ({ plan }: UndoPreview, writer: Server) => {
@@ -39,18 +35,10 @@ export function UndoDialog({ revision, onClose }: UndoDialogProps) {
         summary={preview === undefined ? 'Comparing…' : describeUndo(preview)}
         warnings={preview === undefined ? [] : describeConflicts(preview)}
         action={count === 0 ? 'Undo' : `Undo ${formatCounted(count, 'change')}`}
-        needsConfirmation={hasConflicts && confirmed !== preview}
+        confirmation={hasConflicts ? overwriteLabel : undefined}
         defaultReason={defaultUndoReason(revision)}
         apply={apply}
-      >
-        {hasConflicts && (
-          <CheckField
-            label="Overwrite the later changes"
-            checked={confirmed === preview}
-            onChange={(isChecked) => setConfirmed(isChecked ? preview : undefined)}
-          />
-        )}
-      </PreviewForm>
+      />
     </Dialog>
   )
 }

@@ -1,4 +1,3 @@
-import { useState } from 'preact/hooks'
 import { type Bytes, bytesOf, excerpt, textOf } from '../base/bytes.js'
 import { closeDialog, Dialog } from '../base/dialog.js'
 import { formatCounted } from '../base/format.js'
@@ -7,8 +6,7 @@ import { KeyName } from '../base/key-name.js'
 import { linkToKey } from '../base/route.js'
 import type { Server } from '../base/server.js'
 import type { KeyDiff } from '../diff/diff-view.js'
-import { CheckField } from '../history/check-field.js'
-import { PreviewForm } from '../history/preview-form.js'
+import { overwriteLabel, PreviewForm } from '../history/preview-form.js'
 import { usePreview } from '../history/use-preview.js'
 import { type Draft, useDrafts } from './drafts.js'
 import { absent, readKeys, type Versions, type Write } from './key-store.js'
@@ -37,8 +35,6 @@ export function DraftsDialog({ onSaved, onClose }: DraftsDialogProps) {
   const keys = [...drafts.all.keys()].sort()
   const previewed = usePreview(drafts.all, previewDrafts)
   const { preview } = previewed
-  // A confirmation holds only for the preview that the user saw.
-  const [confirmed, setConfirmed] = useState<DraftsPreview>()
   const hasConflicts = preview?.changes.some(({ isConflict }) => isConflict) ?? false
   const reasons = new Set(keys.map((key) => drafts.reasonOf(key).trim()))
   const reason = [...reasons].filter((text) => text !== '').join('; ')
@@ -62,20 +58,14 @@ export function DraftsDialog({ onSaved, onClose }: DraftsDialogProps) {
         summary={keys.length === 0 ? 'No drafts are left.' : summary}
         warnings={preview?.warnings ?? []}
         action={`Save ${formatCounted(keys.length, 'key')}`}
-        needsConfirmation={!mayEdit || (hasConflicts && confirmed !== preview)}
+        confirmation={hasConflicts ? overwriteLabel : undefined}
+        isReadOnly={!mayEdit}
         defaultReason={reason}
         isLeased={(key) => preview?.leased.has(key) ?? false}
         schemas={<Schemas keys={keys} />}
         apply={apply}
       >
         {reason !== '' && <p class="quiet">{`Reason, unless you enter another: ${reason}`}</p>}
-        {hasConflicts && (
-          <CheckField
-            label="Overwrite the later changes"
-            checked={confirmed === preview}
-            onChange={(isChecked) => setConfirmed(isChecked ? preview : undefined)}
-          />
-        )}
       </PreviewForm>
     </Dialog>
   )
