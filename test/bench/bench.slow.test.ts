@@ -415,7 +415,7 @@ describe('the benchmark', () => {
     async () => {
       const { markdown, failures } = await smallBench('memory', 'prefix rules', 0)
       expect(failures).toEqual([])
-      expect(figures(markdown)).toEqual(Array(6).fill(expect.stringMatching(/^[\d,.]+/)))
+      expect(figures(markdown)).toEqual(Array(12).fill(expect.stringMatching(/^[\d,.]+/)))
     },
     longTestMs,
   )
