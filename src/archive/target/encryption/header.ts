@@ -55,6 +55,7 @@ export async function createHeader(keys: BackupKeys): Promise<Header> {
   let payloadKey: Buffer = Buffer.alloc(0)
   const encrypter = new age.Encrypter()
   encrypter.addRecipient(keys.recipients[0] as string)
+  // age-encryption 0.4 takes this for a post-quantum recipient, and rejects it beside an X25519 key.
   encrypter.addRecipient({
     wrapFileKey(fileKey) {
       payloadKey = derivePayloadKey(fileKey, nonce)
